@@ -122,7 +122,7 @@ func (a *Action) operand(args *Args, hasWord bool) string {
 	if a.OperandFor != nil {
 		name = a.OperandFor(args)
 	}
-	if args.Has(name) || !hasWord && args.Count(selectors...) > 0 {
+	if len(args.All(name)) > 0 || !hasWord && args.Count(selectors...) > 0 {
 		return ""
 	}
 	return name

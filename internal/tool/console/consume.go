@@ -40,7 +40,7 @@ func ConsumeCommand() *cli.Command {
 				"A buffering reader, or kubectl exec, can still lose committed records.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consumeEffect,
 			Options: []string{"group", "dry-run", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
-			Rare:    []string{"raw", "isolation-level", "match-case", "property", "yes"},
+			Rare:    []string{"raw", "isolation-level", "match-case", "property", "from-beginning", "yes"},
 			Examples: []string{
 				"barnabas consume orders --last 10",
 				"barnabas consume orders -g billing -n 2 --dry-run",
@@ -56,6 +56,7 @@ func ConsumeCommand() *cli.Command {
 			{Name: "group", Arg: "name", Group: true, Text: "Go on where this consumer group has stopped, and commit what is printed. A new group starts at the beginning."},
 			{Name: "count", Aliases: []string{"n", "num", "max-messages"}, Arg: "count", Text: "Stop after this many records."},
 			{Name: "follow", Short: "f", Text: "Wait for new records at the end."},
+			{Name: "from-beginning", Text: "Start at the oldest record, which is the default. It does not go with --group."},
 			{Name: "isolation-level", Arg: "level", Default: "read_committed", Values: consumerChoices["isolation.level"],
 				Text: "With read_uncommitted, also print the records of aborted and open transactions."},
 			{Name: "last", Arg: "count", Text: "Print only this many of the newest matching records, of all partitions together."},
@@ -100,6 +101,13 @@ func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 	case "read_uncommitted":
 	default:
 		return q, cli.Usage("--isolation-level %s: expected read_committed or read_uncommitted.", level)
+	}
+
+	if a.Has("from-beginning") && a.Has("group") {
+		return q, cli.Terse("--from-beginning does not go with --group. %s", fromStart)
+	}
+	if err := a.Exclude("from-beginning", "last", "since", "offset"); err != nil {
+		return q, err
 	}
 
 	if q.Offsets, err = offsetOption(a); err != nil {

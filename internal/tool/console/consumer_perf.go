@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -27,27 +28,31 @@ func ConsumerPerfCommand() *cli.Command {
 			Options: []string{"messages", "group", "from-latest", "timeout", "fetch-size", "show-detailed-stats", "reporting-interval"},
 			Rare: []string{
 				"hide-header", "consumer.config", "broker-list", "date-format", "print-metrics", "socket-buffer-size", "threads", "num-fetch-threads", "yes",
+				"num-records", "include", "command-property",
 			},
 			Examples: []string{"barnabas consumer-perf-test load -n 10000"},
 		}},
 		IgnoresArguments: true,
 		Options: []cli.Option{
 			cli.Bootstrap, brokerListOption,
+			{Name: "command-property", Arg: "name=value", Text: "A client property, which overrides the file. It may be repeated."},
 			{Name: "consumer.config", Arg: "file", Text: "Client properties, such as those for TLS and SASL."},
 			{Name: "date-format", Arg: "pattern", Default: "yyyy-MM-dd HH:mm:ss:SSS", Text: "It has no effect: times always have the default form."},
 			{Name: "fetch-size", Arg: "bytes", Default: "1048576", Text: "The most that one fetch takes from a partition."},
 			{Name: "from-latest", Text: "Start at the end, except where the group has an offset."},
 			{Name: "group", Arg: "name", Group: true, Text: "Join this consumer group, and move its offsets."},
 			{Name: "hide-header", Text: "Leave out the names of the columns."},
+			{Name: "include", Arg: "pattern", Text: "Read all topics whose names match this Java regular expression, in place of one."},
 			{Name: "messages", Aliases: []string{"n"}, Arg: "count", Required: true, Text: "Stop after the fetch that reaches this many records."},
 			{Name: "num-fetch-threads", Arg: "count", Default: "1", Text: noEffect},
+			{Name: "num-records", Arg: "count", Text: "The newer name of --messages."},
 			{Name: "print-metrics", Text: noEffect},
 			{Name: "reporting-interval", Arg: "ms", Unit: time.Millisecond, Default: "5000", Text: "The time between the lines of --show-detailed-stats."},
 			{Name: "show-detailed-stats", Text: "Print a line for each interval, in place of one for the whole run."},
 			socketBufferOption("2097152"),
 			{Name: "threads", Arg: "count", Default: "10", Text: noEffect},
 			{Name: "timeout", Arg: "ms", Unit: time.Millisecond, Optional: true, Default: "10000", Text: "Stop early if no record arrives for this long."},
-			{Name: "topic", Arg: "name", Required: true, Topic: true, Text: "The topic."},
+			{Name: "topic", Arg: "name", Topic: true, Text: "The topic."},
 			cli.Yes.OutsideScript(),
 		},
 		Run: runConsumerPerf,
@@ -104,7 +109,8 @@ func runConsumerPerf(c *cli.Call) error {
 	if servers == "" {
 		return noServers(a)
 	}
-	if err := a.Require("topic", "messages"); err != nil {
+	source, err := perfSource(a)
+	if err != nil {
 		return err
 	}
 
@@ -130,6 +136,9 @@ func runConsumerPerf(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	if bad := cli.ApplyPairs(props, a.All("command-property")); bad != "" {
+		return cli.Terse("--command-property takes name=value, not %q.", bad)
+	}
 	fetching, err := consumerOptions(c, props)
 	if err != nil {
 		return err
@@ -150,7 +159,7 @@ func runConsumerPerf(c *cli.Call) error {
 	start := time.Now()
 	join := &joins{since: start}
 	progress := newCommits(group)
-	opts := []kgo.Opt{kgo.ConsumeTopics(a.Text("topic")), kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(at),
+	opts := []kgo.Opt{kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(at),
 		kgo.FetchMaxPartitionBytes(int32(size)), kgo.FetchMaxWait(500 * time.Millisecond), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(join.assigned), kgo.OnPartitionsLost(join.revoked),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, k *kgo.Client, parts map[string][]int32) {
@@ -158,13 +167,33 @@ func runConsumerPerf(c *cli.Call) error {
 			join.revoked(ctx, k, parts)
 		})}
 
+	if !source.include {
+		opts = append(opts, kgo.ConsumeTopics(source.topic))
+	}
+
 	k, err := c.Connect(servers, props, slices.Concat(opts, progress.options(), fetching)...)
 	if err != nil {
 		return err
 	}
 	defer leave(k)
-	err = measure(c, k, progress, join, start, most, time.Duration(wait)*time.Millisecond, time.Duration(interval)*time.Millisecond)
+	source.props = maps.Clone(props)
+	source.props["group.id"] = group
+	err = measure(c, newSubscription(k, source), progress, join, start, most, time.Duration(wait)*time.Millisecond, time.Duration(interval)*time.Millisecond)
 	return cmp.Or(err, progress.finish(c, k))
+}
+
+// perfSource checks the options that say what to read and how much, and returns the topic or the pattern.
+func perfSource(a *cli.Args) (source *consoleConsumer, err error) {
+	if err := cmp.Or(acceptNewName(a, "messages", "num-records"), a.Exclude("topic", "include")); err != nil {
+		return nil, err
+	}
+	if !a.Has("include") {
+		return &consoleConsumer{topic: a.Text("topic")}, a.Require("topic", "messages")
+	}
+
+	source = &consoleConsumer{topic: a.Text("include"), include: true}
+	source.matches, err = cli.TopicFilter(source.topic)
+	return source, cmp.Or(err, a.Require("messages"))
 }
 
 func perfHeader(c *cli.Call) {
@@ -183,7 +212,7 @@ func perfTime(t time.Time) string {
 	return t.Format("2006-01-02 15:04:05") + fmt.Sprintf(":%03d", t.Nanosecond()/1e6)
 }
 
-func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start time.Time, most int64, wait, interval time.Duration) error {
+func measure(c *cli.Call, topics *subscription, progress *commits, join *joins, start time.Time, most int64, wait, interval time.Duration) error {
 	detailed := c.Args.Has("show-detailed-stats")
 	run := consumed{}
 	window, before := start, run
@@ -194,7 +223,7 @@ func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start t
 	for run.records < most && c.Context.Err() == nil {
 		bar.Show(run.records)
 		poll, cancel := context.WithDeadline(c.Context, last.Add(wait))
-		fetches := k.PollFetches(poll)
+		fetches := topics.poll(poll)
 		cancel()
 
 		for _, f := range fetches.Errors() {
@@ -221,7 +250,7 @@ func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start t
 		})
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 			if n := len(p.Records); n > 0 {
-				progress.mark(k, p.Records[n-1])
+				progress.mark(topics.client, p.Records[n-1])
 			}
 		})
 

@@ -30,12 +30,15 @@ func ProducerPerfCommand() *cli.Command {
 		Actions: []cli.Action{{
 			Details:  "It needs --topic, --num-records, --throughput, and one of --record-size, --payload-file and --payload-monotonic.",
 			Operands: "--topic NAME", Effect: cli.Adds,
-			Options:  []string{"topic", "num-records", "throughput", "record-size", "payload-file", "payload-monotonic", "producer-props"},
-			Rare:     []string{"payload-delimiter", "transaction-duration-ms", "transactional-id", "producer.config", "print-metrics"},
+			Options: []string{"topic", "num-records", "throughput", "record-size", "payload-file", "payload-monotonic", "producer-props"},
+			Rare: []string{
+				"payload-delimiter", "transaction-duration-ms", "transactional-id", "producer.config", "print-metrics", "command-property",
+				"reporting-interval", "warmup-records", "key-distribution", "record-key-range", "random-seed",
+			},
 			Examples: []string{"barnabas producer-perf-test --topic load --num-records 10000 --record-size 100 --throughput -1"},
 		}},
 		OwnArgs: true,
-		Options: []cli.Option{
+		Options: append([]cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port", Ours: true, Text: "The address of a broker, in place of the property bootstrap.servers."},
 			{Name: "topic", Arg: "name", Required: true, Topic: true, Text: "The topic."},
 			{Name: "num-records", Arg: "count", Required: true, Text: "How many records to send."},
@@ -49,7 +52,7 @@ func ProducerPerfCommand() *cli.Command {
 			{Name: "transactional-id", Arg: "id", Default: "performance-producer-default-transactional-id", Text: "The id for transactions. Runs at the same time need different ones."},
 			{Name: "transaction-duration-ms", Arg: "ms", Default: "0", Text: "Send in transactions, and commit each after this long. 0 means no transactions."},
 			{Name: "payload-monotonic", Text: "Send the numbers from 0 on as the values."},
-		},
+		}, newerPerfOptions...),
 		Run: runProducerPerf,
 	}
 }
@@ -79,11 +82,14 @@ func argparse(raw []string) (map[string][]string, error) {
 }
 
 type perfRun struct {
-	topic      string
-	records    int64
-	throughput float64
-	props      map[string]string
-	payload    func(n int64) []byte
+	topic        string
+	records      int64
+	throughput   float64
+	props        map[string]string
+	key, payload func(n int64) []byte
+	random       *rand.Rand    // for those two, which only the sending goroutine calls
+	interval     time.Duration // between the lines of progress
+	warmup       int64         // records that the second summary leaves out
 	// transactions of this length; 0: none
 	transaction time.Duration
 	id          string // of the transactional producer
@@ -91,10 +97,13 @@ type perfRun struct {
 
 // perfProperties reads the file of client properties that the command line or a profile names.
 func perfProperties(c *cli.Call, values map[string][]string) (map[string]string, error) {
-	for _, name := range []string{"bootstrap-server", "producer.config", "command-config", "profile", "producer-props"} {
+	for _, name := range []string{"bootstrap-server", "producer.config", "command-config", "profile", "producer-props", "command-property"} {
 		if list, given := values[name]; given {
 			c.Args.Set(name, list...)
 		}
+	}
+	if err := c.Args.Exclude("producer-props", "command-property"); err != nil {
+		return nil, err
 	}
 	if err := c.ResolveConnection(true); err != nil {
 		return nil, err
@@ -121,7 +130,7 @@ func readPerf(c *cli.Call) (*perfRun, error) {
 		if option.Arg != "" {
 			words = words[min(1, len(words)):]
 		}
-		if name == "producer-props" {
+		if name == "producer-props" || name == "command-property" {
 			words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return !cli.LooksPasted(word) })
 		}
 		if err := c.RejectMistypedOptions(words); err != nil {
@@ -149,12 +158,17 @@ func readPerf(c *cli.Call) (*perfRun, error) {
 	if r.props, err = perfProperties(c, values); err != nil {
 		return nil, err
 	}
-	if bad := cli.ApplyPairs(r.props, values["producer-props"]); bad != "" {
-		return nil, cli.Errorf("--producer-props takes name=value, not %q.", bad)
+	for _, name := range []string{"producer-props", "command-property"} {
+		if bad := cli.ApplyPairs(r.props, values[name]); bad != "" {
+			return nil, cli.Errorf("--%s takes name=value, not %q.", name, bad)
+		}
+	}
+	if servers := one("bootstrap-server"); servers != "" && c.Args.Has("command-property") { // as in Kafka 4.2
+		r.props["bootstrap.servers"] = servers
 	}
 	if !c.Script && r.props["bootstrap.servers"] == "" {
 		r.props["bootstrap.servers"] = cli.FallbackServer()
-	} else if len(values["producer-props"]) == 0 && c.Args.Text("producer.config") == "" && !c.Args.Has("bootstrap-server") {
+	} else if len(values["producer-props"])+len(values["command-property"]) == 0 && c.Args.Text("producer.config") == "" && !c.Args.Has("bootstrap-server") {
 		return nil, cli.Terse("Name the brokers, as in --producer-props bootstrap.servers=HOST:PORT, or in the file of --producer.config.")
 	}
 	if ms := one("transaction-duration-ms"); ms != "" {
@@ -167,7 +181,10 @@ func readPerf(c *cli.Call) (*perfRun, error) {
 	if r.id = one("transactional-id"); r.id == "" {
 		r.id = "performance-producer-default-transactional-id"
 	}
-	r.payload, err = payloads(c, values, one)
+	if err := r.readNewerOptions(c.Args, one); err != nil {
+		return nil, err
+	}
+	r.payload, err = payloads(c, values, one, r.random)
 	if out := one("output"); out == "json" {
 		c.JSON = true
 	}
@@ -177,7 +194,7 @@ func readPerf(c *cli.Call) (*perfRun, error) {
 // payloads returns a function that gives the value of the nth record: n in decimal, a random entry
 // of --payload-file, or --record-size random letters that are the same for every record. The last
 // two share their bytes between calls, so the caller must not modify them.
-func payloads(c *cli.Call, values map[string][]string, one func(string) string) (func(int64) []byte, error) {
+func payloads(c *cli.Call, values map[string][]string, one func(string) string, random *rand.Rand) (func(int64) []byte, error) {
 	_, monotonic := values["payload-monotonic"]
 	given := 0
 	for _, name := range []string{"record-size", "payload-file", "payload-monotonic"} {
@@ -210,7 +227,7 @@ func payloads(c *cli.Call, values map[string][]string, one func(string) string) 
 			}
 			fmt.Fprintf(c.Out, "Reading payloads from: %s\nNumber of messages read: %d\n", path, len(list))
 		}
-		return func(int64) []byte { return list[rand.IntN(len(list))] }, nil
+		return func(int64) []byte { return list[random.IntN(len(list))] }, nil
 	}
 
 	size, err := strconv.Atoi(one("record-size"))
@@ -219,7 +236,7 @@ func payloads(c *cli.Call, values map[string][]string, one func(string) string) 
 	}
 	data := make([]byte, size)
 	for i := range data {
-		data[i] = byte('A' + rand.IntN(26))
+		data[i] = byte('A' + random.IntN(26))
 	}
 	return func(int64) []byte { return data }, nil
 }
@@ -229,7 +246,8 @@ func payloads(c *cli.Call, values map[string][]string, one func(string) string) 
 // Lock: mu, over all.
 type latencies struct {
 	start    time.Time
-	hopeless atomic.Bool // a failure has ended the run
+	interval time.Duration // between the lines of progress; 0 for none
+	hopeless atomic.Bool   // a failure has ended the run
 
 	mu struct {
 		sync.Mutex
@@ -254,7 +272,7 @@ func (l *latencies) add(c *cli.Call, ms int64, size int) {
 	l.mu.windowBytes += int64(size)
 	l.mu.windowSum += ms
 	l.mu.windowMax = max(l.mu.windowMax, ms)
-	if passed := time.Since(l.mu.windowStart); passed >= 5*time.Second {
+	if passed := time.Since(l.mu.windowStart); l.interval > 0 && passed >= l.interval {
 		if !c.JSON {
 			fmt.Fprintf(c.Out, "%d records sent, %.1f records/sec (%.2f MB/sec), %.1f ms avg latency, %.1f ms max latency.\n", l.mu.windowCount,
 				float64(l.mu.windowCount)/passed.Seconds(), float64(l.mu.windowBytes)/passed.Seconds()/(1<<20), float64(l.mu.windowSum)/float64(l.mu.windowCount), float64(l.mu.windowMax))
@@ -281,37 +299,72 @@ func (l *latencies) fail(c *cli.Call, err error) {
 	}
 }
 
-func (l *latencies) report(c *cli.Call) error {
+// perfSummary is the result of a run, or of its part after the warm-up.
+type perfSummary struct {
+	records               int
+	rate, mb, meanLatency float64
+	// The percentiles 50, 95, 99 and 99.9, and the maximum.
+	p50, p95, p99, p999, most int32
+}
+
+// summarize needs at least one record.
+func (l *latencies) summarize() perfSummary {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	passed := time.Since(l.start).Seconds()
 	n := len(l.mu.all)
-	if l.mu.failed > 0 && !records.IsRejection(l.mu.failure, int64(n)) {
-		c.Notef("Up to %s without an acknowledgement may be stored.", cli.Counted(int(l.mu.failed), "record"))
-	}
-	if n == 0 {
-		return l.mu.failure
-	}
-
 	slices.Sort(l.mu.all)
 	var sum int64
 	for _, ms := range l.mu.all {
 		sum += int64(ms)
 	}
+
 	at := func(q float64) int32 { return l.mu.all[min(int(q*float64(n)), n-1)] }
-	rate, mb := float64(n)/passed, float64(l.mu.bytes)/passed/(1<<20)
+	return perfSummary{
+		records: n, rate: float64(n) / passed, mb: float64(l.mu.bytes) / passed / (1 << 20), meanLatency: float64(sum) / float64(n),
+		p50: at(0.5), p95: at(0.95), p99: at(0.99), p999: at(0.999), most: at(1),
+	}
+}
+
+func (s perfSummary) fields() map[string]any {
+	return map[string]any{"records": s.records, "recordsPerSec": s.rate, "mbPerSec": s.mb, "avgLatencyMs": s.meanLatency,
+		"maxLatencyMs": s.most, "p50": s.p50, "p95": s.p95, "p99": s.p99, "p999": s.p999}
+}
+
+func (s perfSummary) line(noun string) string {
+	return fmt.Sprintf("%d %s sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.",
+		s.records, noun, s.rate, s.mb, s.meanLatency, float64(s.most), s.p50, s.p95, s.p99, s.p999)
+}
+
+// report prints the summary. steady has the records after the warm-up, or none.
+func (l *latencies) report(c *cli.Call, steady *latencies) error {
+	l.mu.Lock()
+	n, failed, failure := len(l.mu.all), l.mu.failed, l.mu.failure
+	l.mu.Unlock()
+
+	if failed > 0 && !records.IsRejection(failure, int64(n)) {
+		c.Notef("Up to %s without an acknowledgement may be stored.", cli.Counted(int(failed), "record"))
+	}
+	if n == 0 {
+		return failure
+	}
 
 	if c.JSON {
-		err := c.PrintJSON(map[string]any{"records": n, "failed": l.mu.failed, "recordsPerSec": rate, "mbPerSec": mb, "avgLatencyMs": float64(sum) / float64(n),
-			"maxLatencyMs": l.mu.all[n-1], "p50": at(0.5), "p95": at(0.95), "p99": at(0.99), "p999": at(0.999)})
-		return cmp.Or(err, c.Fail(l.mu.failure))
+		document := l.summarize().fields()
+		document["failed"] = failed
+		if steady.acknowledged() > 0 {
+			document["steadyState"] = steady.summarize().fields()
+		}
+		return cmp.Or(c.PrintJSON(document), c.Fail(failure))
 	}
-	fmt.Fprintf(c.Out, "%d records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
-		n, rate, mb, float64(sum)/float64(n), float64(l.mu.all[n-1]), at(0.5), at(0.95), at(0.99), at(0.999))
+	fmt.Fprintln(c.Out, l.summarize().line("records"))
+	if steady.acknowledged() > 0 {
+		fmt.Fprintln(c.Out, steady.summarize().line("steady state records"))
+	}
 
-	if l.mu.failed > 0 {
-		fmt.Fprintf(c.Err, "%d records were not acknowledged: %s\n", l.mu.failed, cli.ErrorText(l.mu.failure))
+	if failed > 0 {
+		fmt.Fprintf(c.Err, "%d records were not acknowledged: %s\n", failed, cli.ErrorText(failure))
 		return cli.ErrReported
 	}
 	return nil
@@ -356,24 +409,28 @@ func runProducerPerf(c *cli.Call) error {
 		return err
 	}
 
-	l := &latencies{start: time.Now()}
+	if r.warmup > 0 && !c.JSON {
+		fmt.Fprintf(c.Out, "Warmup first %d records. Steady state results will print after the complete test summary.\n", r.warmup)
+	}
+
+	l, steady := &latencies{start: time.Now(), interval: r.interval}, &latencies{}
 	l.mu.windowStart = l.start
 	// After a signal, the queued records are still sent, and an open transaction is committed.
 	ctx, release := c.Draining(c.Context, l.acknowledged)
 	defer release()
-	err = perfSend(ctx, c, r, p, l)
+	err = perfSend(ctx, c, r, p, l, steady)
 	_ = p.Close(ctx) // each record that this fails has its callback
 
 	if err != nil {
 		c.Notef("Stopped after %s. The commit of the last transaction was not confirmed.", cli.Counted(int(l.acknowledged()), "record"))
 		return err
 	}
-	return l.report(c)
+	return l.report(c, steady)
 }
 
 // perfSend sends the records at the rate asked for. The error is that of a
-// transaction; a record's goes to l.
-func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, l *latencies) error {
+// transaction; a record's goes to l. steady also gets the latencies after a warm-up.
+func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, l, steady *latencies) error {
 	bar := c.Progress("records sent", r.records)
 	defer bar.End()
 	var began time.Time // the transaction; zero: there is none
@@ -384,6 +441,9 @@ func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, 
 
 		value := r.payload(n)
 		sent := time.Now()
+		if n == r.warmup {
+			steady.start = sent
+		}
 		if r.transaction > 0 && began.IsZero() {
 			if err := p.Begin(); err != nil {
 				return err
@@ -391,12 +451,15 @@ func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, 
 			began = sent
 		}
 
-		err := p.SendAsync(ctx, &client.Record{Topic: r.topic, Value: value, Timestamp: sent}, func(result client.Result) {
+		err := p.SendAsync(ctx, &client.Record{Topic: r.topic, Key: r.key(n), Value: value, Timestamp: sent}, func(result client.Result) {
 			if result.Err != nil {
 				l.fail(c, result.Err)
 				return
 			}
 			l.add(c, time.Since(sent).Milliseconds(), len(value))
+			if r.warmup > 0 && n >= r.warmup {
+				steady.add(c, time.Since(sent).Milliseconds(), len(value))
+			}
 		})
 		if err != nil {
 			l.fail(c, err)

@@ -203,12 +203,14 @@ func (o *shareConsumer) checkGroup(c *cli.Call, k *kgo.Client) error {
 
 func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 	out := bufio.NewWriterSize(c.RawOut(), 1<<16)
+	topic := newSubscription(k, &consoleConsumer{topic: c.Args.Text("topic"), props: o.props})
 	for last := time.Now(); o.count != o.most && c.Context.Err() == nil; {
 		poll, cancel := c.Context, context.CancelFunc(func() {})
 		if o.timeout >= 0 {
 			poll, cancel = context.WithDeadline(c.Context, last.Add(o.timeout))
 		}
-		fetches := k.PollRecords(poll, int(max(0, o.most-o.count)))
+		topic.limit = int(max(0, o.most-o.count))
+		fetches := topic.poll(poll)
 		cancel()
 
 		if records := fetches.Records(); len(records) > 0 {
@@ -220,17 +222,19 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 
 		for _, f := range fetches.Errors() {
 			switch {
-			case errors.Is(f.Err, context.DeadlineExceeded):
-				fmt.Fprintln(c.Err, "Timeout: no record arrived within --timeout-ms.")
-				if o.count == 0 {
-					fmt.Fprintln(c.Err, timeoutHint(o.props["group.id"]))
-				}
-				return nil
 			case errors.Is(f.Err, kerr.UnsupportedVersion):
 				return cli.Terse("The cluster does not serve share groups: group.coordinator.rebalance.protocols must list share on every broker.")
 			case !errors.Is(f.Err, context.Canceled) && !cli.Retriable(f.Err):
 				return f.Err
 			}
+		}
+
+		if fetches.NumRecords() == 0 && errors.Is(poll.Err(), context.DeadlineExceeded) {
+			fmt.Fprintln(c.Err, "Timeout: no record arrived within --timeout-ms.")
+			if o.count == 0 {
+				fmt.Fprintln(c.Err, timeoutHint(o.props["group.id"]))
+			}
+			return nil
 		}
 	}
 	return nil

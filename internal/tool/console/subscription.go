@@ -22,6 +22,7 @@ const (
 type subscription struct {
 	*consoleConsumer
 	client *kgo.Client
+	limit  int // of the records of one poll; 0 is none
 
 	due      time.Time               // of the next refresh; zero if none is needed
 	current  map[string]kadm.TopicID // of the topics being consumed
@@ -30,7 +31,10 @@ type subscription struct {
 }
 
 func newSubscription(k *kgo.Client, o *consoleConsumer) *subscription {
-	return &subscription{o, k, time.Now(), map[string]kadm.TopicID{}, map[kadm.TopicID]bool{}, map[string]int{}}
+	return &subscription{
+		consoleConsumer: o, client: k, due: time.Now(),
+		current: map[string]kadm.TopicID{}, deleted: map[kadm.TopicID]bool{}, assigned: map[string]int{},
+	}
 }
 
 func (s *subscription) refreshWithin(d time.Duration) {
@@ -39,7 +43,7 @@ func (s *subscription) refreshWithin(d time.Duration) {
 	}
 }
 
-// poll is PollFetches. It may return nothing before ctx ends.
+// poll is PollRecords. It may return nothing before ctx ends.
 func (s *subscription) poll(ctx context.Context) kgo.Fetches {
 	if !s.due.IsZero() && !time.Now().Before(s.due) {
 		s.due = time.Time{}
@@ -53,7 +57,7 @@ func (s *subscription) poll(ctx context.Context) kgo.Fetches {
 		ctx, cancel = context.WithDeadline(ctx, s.due)
 		defer cancel()
 	}
-	fetches := s.client.PollFetches(ctx)
+	fetches := s.client.PollRecords(ctx, s.limit)
 	fetches.EachError(func(_ string, _ int32, err error) {
 		if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.InconsistentTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 			s.refreshWithin(missingInterval)

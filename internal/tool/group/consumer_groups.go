@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,6 +26,7 @@ func ConsumerGroupsCommand() *cli.Command {
 			{Name: "reset-offsets", Text: "Move the offsets of groups that have no members."},
 			{Name: "delete", Text: "Delete groups that have no members, with their offsets."},
 			{Name: "delete-offsets", Text: "Delete one group's offsets in some topics."},
+			{Name: "validate-regex", Arg: "pattern", Text: "Check the syntax of a subscription's regular expression, which is that of RE2."},
 			groupOption,
 			{Name: "all-groups", Text: "Take every consumer group, in place of a named one."},
 			{Name: "topic", Arg: "name", Topic: true, Text: "A topic, or some of its partitions, as in orders:0,2. It may be repeated."},
@@ -78,6 +80,10 @@ func consumerGroupsActions() []cli.Action {
 		Options:  []string{"all-groups", "dry-run", "yes"},
 		Texts:    previewText,
 		Examples: []string{"barnabas consumer-groups delete billing --profile prod"},
+	}, {
+		Word: "validate-regex", Summary: "Check a regular expression for a subscription. It needs no broker.", Effect: cli.Reads,
+		Operands: "PATTERN", Operand: "validate-regex",
+		Examples: []string{"barnabas consumer-groups --validate-regex 'orders.*'"},
 	}}
 }
 
@@ -107,7 +113,34 @@ func checkGroups(c *cli.Call) error {
 	return cmp.Or(err, a.Exclude("group", "all-groups", "list"), a.Exclude("topic", "list", "describe"))
 }
 
+// validateRegex prints its verdict as Kafka's script does, which succeeds for an invalid expression too.
+func validateRegex(c *cli.Call) error {
+	if err := c.Args.Exclude("validate-regex", groupActions...); err != nil {
+		return err
+	}
+	pattern := c.Args.Text("validate-regex")
+	if pattern == "" {
+		return cli.Usage("--validate-regex needs a value.")
+	}
+
+	_, err := regexp.Compile(pattern)
+	switch {
+	case err != nil && c.Script:
+		c.Printf("The regular expression `%s` is invalid: %v.\n", pattern, err)
+	case err != nil:
+		return cli.Errorf("The regular expression `%s` is invalid: %v.", pattern, err)
+	case c.JSON:
+		return c.PrintJSON(map[string]any{"pattern": pattern, "valid": true})
+	default:
+		c.Printf("The regular expression `%s` is valid.\n", pattern)
+	}
+	return nil
+}
+
 func runConsumerGroups(c *cli.Call) error {
+	if c.Args.Has("validate-regex") {
+		return validateRegex(c)
+	}
 	if err := checkGroups(c); err != nil {
 		return err
 	}

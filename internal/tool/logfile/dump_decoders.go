@@ -39,6 +39,8 @@ func newDecoder(a *cli.Args) (decoder, error) {
 		return nil, cli.Terse("--cluster-metadata-decoder is for logs of KRaft controllers: read them with kafka-dump-log.sh of the Apache Kafka that wrote them")
 	case a.Has("remote-log-metadata-decoder"):
 		return nil, cli.Terse("--remote-log-metadata-decoder is for tiered storage: read its topic with kafka-dump-log.sh of the Apache Kafka that wrote it")
+	case a.Has("share-group-state-decoder"):
+		return nil, cli.Terse("--share-group-state-decoder is not supported: read __share_group_state with kafka-dump-log.sh of Apache Kafka 4.4")
 	case a.Has("offsets-decoder"):
 		return coordinatorlog.DumpOffsets, nil
 	case a.Has("transaction-log-decoder"):

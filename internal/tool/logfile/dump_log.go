@@ -27,7 +27,7 @@ func DumpLogCommand() *cli.Command {
 			Options: []string{"files", "print-data-log", "deep-iteration", "offsets-decoder", "transaction-log-decoder", "max-bytes", "verify-index-only"},
 			Rare: []string{
 				"index-sanity-check", "skip-record-metadata", "key-decoder-class", "value-decoder-class", "max-message-size",
-				"cluster-metadata-decoder", "remote-log-metadata-decoder",
+				"cluster-metadata-decoder", "remote-log-metadata-decoder", "share-group-state-decoder",
 			},
 			Examples: []string{"barnabas dump-log --print-data-log -f barnabas-data/logs/orders-0/00000000000000000000.log"},
 			Effect:   cli.Reads,
@@ -49,6 +49,7 @@ func DumpLogCommand() *cli.Command {
 			{Name: "index-sanity-check", Text: "Check only the size of an index and the order of its first and last timestamps."},
 			{Name: "cluster-metadata-decoder", Text: "It is rejected. Read the logs of KRaft controllers with Kafka's own kafka-dump-log.sh."},
 			{Name: "remote-log-metadata-decoder", Text: "It is rejected. Read __remote_log_metadata with Kafka's own kafka-dump-log.sh."},
+			{Name: "share-group-state-decoder", Text: "It is rejected. Read __share_group_state with Kafka's own kafka-dump-log.sh."},
 		},
 		Run: runDumpLog,
 	}

@@ -47,6 +47,7 @@ func ReassignPartitionsCommand() *cli.Command {
 			{Name: "replica-alter-log-dirs-throttle", Arg: "rate", Default: "-1",
 				Text: "How many bytes each broker may copy between its own log directories in a second. -1 sets no throttle."},
 			{Name: "additional", Text: "Start although partitions are already moving. Repeat a plan with it to change the throttle."},
+			{Name: "disallow-replication-factor-change", Text: "Reject a plan that changes the number of a partition's replicas."},
 			{Name: "wait", Ours: true, Text: "Show progress until the moves are done, and then remove the throttles."},
 			{Name: "preserve-throttles", Text: "Leave the throttles in place."},
 			{Name: "timeout", Arg: "ms", Default: "10000", Unit: time.Millisecond,
@@ -69,7 +70,7 @@ var reassignActions = []cli.Action{{
 	Word: "execute", Summary: "Start the moves of a plan, and print the plan that undoes them.",
 	Details: "Without --wait, a throttle stays until verify finds that nothing moves.",
 	Options: []string{"reassignment-json-file", "throttle", "wait", "additional", "dry-run"},
-	Rare:    []string{"replica-alter-log-dirs-throttle", "timeout", "zookeeper"},
+	Rare:    []string{"replica-alter-log-dirs-throttle", "timeout", "zookeeper", "disallow-replication-factor-change"},
 	Examples: []string{
 		"barnabas reassign-partitions execute -f plan.json --dry-run",
 		"barnabas reassign-partitions execute -f plan.json --throttle 50000000 --wait --profile prod",

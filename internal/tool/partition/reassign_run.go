@@ -125,6 +125,12 @@ func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		}
 	}
 
+	if c.Args.Has("disallow-replication-factor-change") {
+		if err := checkReplicaCounts(moves, current, going); err != nil {
+			return err
+		}
+	}
+
 	if c.DryRun() {
 		return previewMoves(c, moves, current)
 	}
@@ -148,6 +154,24 @@ func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	}
 	if c.Args.Has("wait") {
 		return awaitMoves(c, admin, k, moves)
+	}
+	return nil
+}
+
+// checkReplicaCounts rejects a plan that changes a replication factor. That of a moving partition is its target's.
+func checkReplicaCounts(moves, current []move, going []topics.Reassignment) error {
+	counts := map[string]int{}
+	for _, m := range current {
+		counts[m.String()] = len(m.Replicas)
+	}
+	for _, r := range going {
+		counts[fmt.Sprintf("%s-%d", r.Topic, r.Partition)] = len(r.Replicas) - len(r.RemovingReplicas)
+	}
+
+	for _, m := range moves {
+		if count, exists := counts[m.String()]; exists && count != len(m.Replicas) {
+			return cli.Errorf("The plan changes the replication factor of %s from %d to %d, so nothing was started.", m, count, len(m.Replicas))
+		}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +31,8 @@ func TransactionsCommand() *cli.Command {
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: "duration-filter", Arg: "ms", Unit: time.Millisecond, Text: "List only the transactions that began longer ago than this."},
 			{Name: "transactional-id", Arg: "id", Text: "The transactional id to describe."},
+			{Name: "transactional-id-pattern", Arg: "pattern", Text: "List only the transactional ids that match this regular expression as a whole."},
+			{Name: "transactionalId", Arg: "id", Text: "The transactional id whose transaction to terminate."},
 			{Name: "topic", Arg: "topic", Topic: true, Text: "The topic."},
 			{Name: "partition", Aliases: []string{"p"}, Arg: "partition", Text: "The partition of the topic."},
 			{Name: "broker-id", Arg: "id", Text: "Ask this broker's replicas in place of the leaders."},
@@ -47,7 +50,7 @@ func TransactionsCommand() *cli.Command {
 
 var transactionActions = []cli.Action{{
 	Word: "list", Summary: "List the transactional ids and their states.",
-	Options:  []string{"duration-filter"},
+	Options:  []string{"duration-filter", "transactional-id-pattern"},
 	Examples: []string{"barnabas transactions list", "barnabas transactions list --duration-filter 10m"},
 	Effect:   cli.Reads,
 }, {
@@ -76,6 +79,11 @@ var transactionActions = []cli.Action{{
 	Options:  []string{"partition", "start-offset", "dry-run", "yes"},
 	Rare:     []string{"producer-id", "producer-epoch", "coordinator-epoch"},
 	Examples: []string{"barnabas transactions abort orders -p 0 --start-offset 1234 --profile prod"},
+}, {
+	Word: "forceTerminateTransaction", Aliases: []string{"terminate"}, Summary: "Abort the open transaction of a transactional id, and fence its producer.",
+	Operands: "ID", Operand: "transactionalId",
+	Options:  []string{"dry-run", "yes"},
+	Examples: []string{"barnabas transactions terminate billing --profile prod"},
 }}
 
 // transactionVerbs has the code of each action, and the options that it cannot do without.
@@ -88,6 +96,8 @@ var transactionVerbs = map[string]struct {
 	"describe-producers": {(*transactionsRun).describeProducers, []string{"topic", "partition"}},
 	"find-hanging":       {(*transactionsRun).findHanging, nil},
 	"abort":              {(*transactionsRun).abort, []string{"topic", "partition"}},
+
+	"forceTerminateTransaction": {(*transactionsRun).terminate, []string{"transactionalId"}},
 }
 
 // transactionsRun is one run of a verb.
@@ -177,10 +187,20 @@ func (r *transactionsRun) list() error {
 	if !ok {
 		longer = -1
 	}
+
+	// The filter is applied here, because brokers before Kafka 4.1 lack it.
+	pattern := cmp.Or(r.Args.Text("transactional-id-pattern"), "(?s).*")
+	selected, err := regexp.Compile("^(?:" + pattern + ")$")
+	if err != nil {
+		return cli.Terse("--transactional-id-pattern %s is not a regular expression: %v", pattern, err)
+	}
+
 	all, err := r.listed(nil, longer)
 	if err != nil {
 		return failed(err, "list the transactions")
 	}
+	all = slices.DeleteFunc(all, func(t listedTransaction) bool { return !selected.MatchString(t.ID) })
+
 	if r.JSON {
 		return r.PrintJSON(map[string]any{"transactions": all})
 	}

@@ -65,6 +65,7 @@ func TestExamplesOfRecordsAndGroups(t *testing.T) {
 	prints("consumer-groups reset-offsets", "billing orders 0 0", "billing orders 1 0")
 	checkOffset("billing", 0)
 	prints("consumer-groups delete-offsets", "orders 1 Successful")
+	prints("consumer-groups validate-regex", "is valid")
 	prints("consumer-groups delete", "('billing') was successful")
 
 	c.Commit("billing", "orders", 0, 1)

@@ -139,6 +139,7 @@ func runExamplesOfTransactions(s *exampleShell, c *fixture.Cluster) {
 	for _, example := range s.examplesOf("transactions abort") {
 		s.exits(1, example, "orders-0 has no open transaction that begins at offset 1234")
 	}
+	s.runExamples("transactions terminate")
 }
 
 func runExamplesOfDamage(s *exampleShell, c *fixture.Cluster) {
