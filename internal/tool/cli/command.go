@@ -78,6 +78,7 @@ type Call struct {
 	cautions       []string // the warnings that the next question is about
 	printedJSON    bool
 	reach          reach
+	watchdog       *watchdog // nil outside WithoutSilentBrokers
 }
 
 // ErrReported is returned by a command that has already printed its error.

@@ -95,8 +95,16 @@ func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt)
 	if err != nil {
 		return nil, err
 	}
-	opts = append(opts, kgo.WithHooks(&c.reach))
 	opts = append(opts, dialerOptions(c.Context)...)
+	if c.watchdog != nil {
+		watching, err := c.watchdog.options(slices.Clone(opts))
+		if err != nil {
+			return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)
+		}
+		opts = append(opts, watching...)
+	}
+
+	opts = append(opts, kgo.WithHooks(&c.reach))
 	k, err := kgo.NewClient(append(opts, more...)...)
 	if err != nil {
 		return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,13 +15,27 @@ import (
 // broker which the cluster has advertised.
 type reach struct {
 	failed atomic.Pointer[kgo.BrokerMetadata] // the last advertised broker that did not respond
+	ids    sync.Map                           // of the advertised brokers that were dialed, by address
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (r *reach) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if seed := broker.NodeID < 0; err != nil && !seed {
+	if isSeed := broker.NodeID < 0; isSeed {
+		return
+	}
+
+	r.ids.Store(net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))), broker.NodeID)
+	if err != nil {
 		r.failed.Store(&broker)
 	}
+}
+
+// name returns how a message calls the broker at an address.
+func (r *reach) name(address string) string {
+	if id, ok := r.ids.Load(address); ok {
+		return fmt.Sprintf("broker %d at %s", id, address)
+	}
+	return "the broker at " + address
 }
 
 // hint returns advice for a connection error, or "" if no advertised broker has failed.
