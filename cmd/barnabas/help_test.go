@@ -144,8 +144,45 @@ func TestAnUnknownCommandNamesTheNearestOne(t *testing.T) {
 		"producer": "produce", "consumer": "consume", "topcs list": "topics", "brokers": "status", "ls": "topics list",
 		"create topic orders -p 3": "topics create", "get topics": "topics list", "describe group g": "groups describe",
 	} {
-		if _, err := run(strings.Fields(line)...); err == nil || !strings.HasSuffix(err.Error(), "did you mean "+want+"?") {
+		if _, err := run(strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), "did you mean "+want+"?") {
 			t.Errorf("%s: %v, want a question about %s", line, err, want)
+		}
+	}
+}
+
+func TestHelpFindsATaskByAWord(t *testing.T) {
+	const overview = "Usage: barnabas COMMAND [ACTION]"
+	for words, want := range map[string]string{
+		"webhook":             "barnabas rest-proxy",
+		"dead letters":        "barnabas share-groups replay GROUP",
+		"topics retention":    "retention.ms=7d",
+		"how do I purge":      "barnabas topics empty TOPIC",
+		"topics":              "Usage: barnabas topics ACTION",
+		"topics delete":       "Usage: barnabas topics delete",
+		"consume xyzzy":       "Usage: barnabas consume",
+		"zookeeper export":    "Usage: barnabas zookeeper export",
+		"health":              "barnabas status",
+		"xyzzy":               overview,
+		"how do I":            overview,
+		"log-dirs describe":   "barnabas topics list -l --sort size",
+		"acls add":            "Group:",
+		"ui":                  "sign-on",
+		"create delete a log": "How do I",
+	} {
+		help, err := run(strings.Fields("help " + words)...)
+		if err != nil || !strings.Contains(help, want) {
+			t.Errorf("help %s (%v) = %s\nwant %q", words, err, help, want)
+		}
+		if lines := strings.Count(help, "\n"); strings.HasPrefix(help, "How do I") && lines > 25 {
+			t.Errorf("help %s has %d lines, want at most 25", words, lines)
+		}
+	}
+}
+
+func TestAnUnknownCommandGetsTheTasksOfItsWord(t *testing.T) {
+	for _, word := range []string{"webhook", "http", "proxy"} {
+		if _, err := run(word); err == nil || !strings.Contains(err.Error(), "barnabas rest-proxy") || strings.Contains(err.Error(), "did you mean") {
+			t.Errorf("%s: error = %v, want rest-proxy, and no similar name", word, err)
 		}
 	}
 }

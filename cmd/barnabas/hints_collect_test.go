@@ -23,6 +23,7 @@ const (
 	inMessage   hintKind = iota // the text itself must name the cluster
 	inHelp                      // no cluster is in use, so it may rely on the default one where that works
 	inExample                   // as inHelp, and test/operations/tools runs it
+	inTask                      // as inHelp, and the whole text is a line for a shell
 	inReference                 // only a page of the manual has it
 	asArguments                 // the code that prints the words adds the cluster, and perhaps more words
 )
@@ -168,6 +169,8 @@ func kindOf(file string, stack []ast.Node) hintKind {
 		switch {
 		case field == "Examples", field == "Example":
 			return inExample
+		case field == "Command" && strings.HasPrefix(file, "internal/tool/howto/"):
+			return inTask
 		case isCommand && slices.Contains([]string{"Long", "Details", "Summary", "Text", "Texts"}, field):
 			return inHelp
 		}

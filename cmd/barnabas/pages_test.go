@@ -9,13 +9,14 @@ import (
 
 	"barnabas/internal/tool"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/howto"
 
 	"github.com/spf13/cobra"
 )
 
 //go:generate go test -run TestPages . -update
 
-var update = flag.Bool("update", false, "write docs/reference/commands")
+var update = flag.Bool("update", false, "write docs/reference/commands and the list in docs/README.md")
 
 // The pages of the commands that stand for Kafka's scripts come from internal/tool.
 func TestPagesEqualTheHelp(t *testing.T) {
@@ -60,6 +61,27 @@ func TestPagesHaveAnIndex(t *testing.T) {
 		"Kafka's own scripts lack `--output` and `--profile`, and the letters work only under the name `barnabas`.\n\n")
 	page.WriteString(cli.SharedOptionsTable())
 	checkPage(t, "../../docs/reference/commands/README.md", page.String())
+}
+
+func TestPagesListTheDailyTasks(t *testing.T) {
+	const file, heading, most = "../../docs/README.md", "## How do I\n\n", 25
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(data), heading)
+	_, after, _ := strings.Cut(rest, "\n\n")
+
+	var entries []string
+	for _, task := range howto.Tasks {
+		if task.InManual {
+			entries = append(entries, fmt.Sprintf("- [%s?](%s)", task.Phrase, strings.TrimPrefix(task.Page, "docs/")))
+		}
+	}
+	if len(entries) > most {
+		t.Errorf("the list has %d entries, want at most %d", len(entries), most)
+	}
+	checkPage(t, file, before+heading+strings.Join(entries, "\n")+"\n\n"+after)
 }
 
 func checkPage(t *testing.T, file, page string) {

@@ -1,11 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/howto"
 
 	"github.com/spf13/cobra"
 )
@@ -21,24 +22,23 @@ var synonyms = map[string]string{
 	"context": "profile", "login": "profile", "registry": "schemas",
 }
 
-// quotaAdvice shows the form, because the examples of configs are mostly about topics.
-const quotaAdvice = `quotas are configs of users and clients. To set one: ` +
-	`"barnabas configs set --user NAME producer_byte_rate=5MiB --bootstrap-server HOST:PORT". ` +
-	`To list them: "barnabas configs describe --entity-type users"`
-
 // unknownCommand returns the error for a command line whose first word is no command.
 func unknownCommand(root *cobra.Command, args []string) error {
-	next := "barnabas --help lists the commands"
-	if slices.ContainsFunc(args[:min(len(args), 2)], isQuota) { // also in "set quota"
-		next = quotaAdvice
-	} else if meant := meantCommand(root, args); meant != "" {
-		next = "did you mean " + meant + "?"
+	meant := meantCommand(root, args)
+	if similar := root.SuggestionsFor(args[0]); meant == "" && len(similar) > 0 && !howto.IsWord(args[0]) {
+		return fmt.Errorf("unknown command %q; did you mean %s?", args[0], strings.Join(similar, " or "))
 	}
-	return fmt.Errorf("unknown command %q; %s", args[0], next)
+
+	message := fmt.Sprintf("unknown command %q; barnabas --help lists the commands", args[0])
+	if meant != "" {
+		message = fmt.Sprintf("unknown command %q; did you mean %s?", args[0], meant)
+	}
+
+	// The second word counts, as in "set quota". Later ones are names and values.
+	return errors.New(howto.AddToError(message, howto.Search(howto.MostInError, args[:min(len(args), 2)]...)))
 }
 
-func isQuota(word string) bool { return word == "quota" || word == "quotas" }
-
+// meantCommand returns the command that other programs have under these words, or "".
 func meantCommand(root *cobra.Command, args []string) string {
 	if swapped := actionBeforeCommand(root, args); swapped != "" {
 		return swapped
@@ -49,7 +49,7 @@ func meantCommand(root *cobra.Command, args []string) string {
 	if topics, _, err := root.Find([]string{"topics"}); err == nil && len(args) == 1 && actionOf(topics, args[0]) != nil {
 		return "topics " + actionOf(topics, args[0]).Word
 	}
-	return strings.Join(root.SuggestionsFor(args[0]), " or ")
+	return ""
 }
 
 // actionBeforeCommand returns our order for kubectl's, as in "create topic", or "".

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/tool/howto"
 )
 
 // Version is the Kafka release whose scripts these commands match; --version prints it
@@ -212,7 +213,7 @@ func (c *Call) report(err error) error {
 	case errors.As(err, &exit):
 		return exit
 	case errors.As(err, &bad):
-		fmt.Fprintln(c.Err, c.NameCluster(c.usageLine(bad)))
+		fmt.Fprintln(c.Err, c.NameCluster(howto.AddToError(c.usageLine(bad), bad.tasks)))
 	case errors.Is(err, ErrReported):
 	default:
 		fmt.Fprintln(c.Err, c.NameCluster(ErrorText(err)))

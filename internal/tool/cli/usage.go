@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"barnabas/internal/tool/howto"
 )
 
 // UsageError reports an invalid command line.
@@ -13,7 +15,8 @@ type UsageError struct {
 	// Examples is set if the message does not itself show a form that works.
 	Examples bool
 
-	missing string // the required option that was not given, or ""
+	missing string       // the required option that was not given, or ""
+	tasks   []howto.Task // what an unknown action may have meant
 }
 
 // Error returns the message.
@@ -196,10 +199,17 @@ func (c *Command) missingAction(a *Args) error {
 	if advice, ok := c.Instead[word]; ok {
 		return Terse("%s has no action %q. %s", c.Name, word, advice)
 	}
-	if question := DidYouMean(word, words); question != "" {
+	question := DidYouMean(word, words)
+	if question != "" && !howto.IsWord(word) {
 		return Terse("%s has no action %q.%s", c.Name, word, question)
 	}
-	return Usage("%s has no action %q: choose %s.", c.Name, word, JoinOr(words))
+
+	bad := &UsageError{Message: fmt.Sprintf("%s has no action %q: choose %s.", c.Name, word, JoinOr(words))}
+	if !c.isScript { // the tasks have forms that a script lacks
+		bad.tasks = howto.SearchAbout(howto.MostInError, c.Name, word)
+	}
+	bad.Examples = len(bad.tasks) == 0
+	return bad
 }
 
 // JoinOr returns a list as in "a, b or c".

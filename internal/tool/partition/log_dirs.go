@@ -19,7 +19,7 @@ func LogDirsCommand() *cli.Command {
 		Name: "log-dirs", Script: "kafka-log-dirs", Short: "Show the size of each replica by log directory",
 		Actions: []cli.Action{{
 			Word: "describe", Summary: "Print each broker's log directories and the size of their replicas, as JSON.",
-			Details:  "With -o json, the document is all that it prints.",
+			Details:  "With -o json, the document is all that it prints.\nTo see which topics fill the disks, use \"barnabas topics list -l --sort size\".",
 			Options:  []string{"broker-list", "topic-list"},
 			Examples: []string{"barnabas log-dirs describe --topic-list orders", "barnabas log-dirs describe --broker-list 1,2 -o json"},
 			Effect:   cli.Reads,
