@@ -97,6 +97,11 @@ var recordTasks = []Task{{
 	Words:   "dump save download extract archive export json jsonl file",
 	Command: "barnabas consume TOPIC --raw -o json > FILE",
 }, {
+	Phrase:  "download records, or see and replay dead letters, in a browser",
+	Words:   "download csv spreadsheet excel browser export dead-letter dlq",
+	Command: "barnabas ui --allow-writes",
+	Page:    "docs/operate/daily/ui.md",
+}, {
 	Phrase:  "copy records to another topic",
 	Words:   "copy clone cp shovel forward rename pipe transfer duplicate republish move",
 	Command: "barnabas consume TOPIC --raw -o json | barnabas produce OTHER --input json",
@@ -225,6 +230,10 @@ var schemaTasks = []Task{{
 	Words:   "subject registry schema-registry avro protobuf versions decode deserialize",
 	Command: "barnabas schemas list",
 	Page:    "docs/develop/schemas.md",
+}, {
+	Phrase: "have a topic reject records that do not fit its schema",
+	Words:  "validate validation schema-validation enforce invalid malformed reject contract conform strict garbage quality schema",
+	Page:   "docs/develop/validation.md",
 }, {
 	Phrase:  "see or change schemas in a browser",
 	Words:   "schema edit editor browser web",
