@@ -101,6 +101,26 @@ var clusterTasks = []Task{{
 	Command: "barnabas clients --failing",
 	Page:    "docs/operate/daily/clients.md",
 }, {
+	Phrase:  "see Kafka Connect's connectors and their state",
+	Words:   "connect kafka-connect sink source debezium cdc jdbc task pipeline integration plugin etl",
+	Command: "barnabas connectors list",
+	Page:    "docs/operate/daily/connect.md",
+}, {
+	Phrase:  "find out why a connector has failed",
+	Words:   "connect kafka-connect sink source task failed failure stack-trace trace exception",
+	Command: "barnabas connectors describe NAME",
+	Page:    "docs/operate/daily/connect.md",
+}, {
+	Phrase:  "restart a connector and its failed tasks",
+	Words:   "restart restart-connector connect kafka-connect task sink source failed bounce revive",
+	Command: "barnabas connectors restart NAME --url URL -b HOST:PORT",
+	Page:    "docs/operate/daily/connect.md", InManual: true,
+}, {
+	Phrase:  "pause, stop or resume a connector",
+	Words:   "pause resume suspend unpause stop halt connect kafka-connect sink source",
+	Command: "barnabas connectors pause NAME --url URL -b HOST:PORT",
+	Page:    "docs/operate/daily/connect.md",
+}, {
 	Phrase:  "open the web UI",
 	Words:   "web dashboard console gui browser management web-ui frontend portal akhq kafdrop kafka-ui visual graph",
 	Command: "barnabas ui",

@@ -13,7 +13,10 @@ import (
 
 // onlyParsed are the tasks' commands that do not end, or need more than one broker. cmd/barnabas parses
 // every command of the table, and the examples of the help run these.
-var onlyParsed = []string{"--follow", "barnabas start", "barnabas ui", "rest-proxy", "decommission", "backup status", "restore", "mirror create", "streams-groups"}
+var onlyParsed = []string{
+	"--follow", "barnabas start", "barnabas ui", "rest-proxy", "decommission", "backup status", "restore", "mirror create", "streams-groups",
+	"connectors",
+}
 
 func TestTheCommandOfEachDailyTaskRuns(t *testing.T) {
 	t.Parallel()
