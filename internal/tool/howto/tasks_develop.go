@@ -53,6 +53,16 @@ var topicTasks = []Task{{
 	Words:   "delete delete-topic remove drop destroy rm del delete-queue",
 	Command: "barnabas topics delete TOPIC -b HOST:PORT",
 }, {
+	Phrase:  "see who writes and reads a topic",
+	Words:   "who producer writer reader publisher consumer owner uses usage lineage dependency subscriber client",
+	Command: "barnabas clients --topic TOPIC",
+	Page:    "docs/operate/daily/clients.md",
+}, {
+	Phrase:  "find the topics that nobody uses",
+	Words:   "unused idle inactive stale abandoned orphan obsolete dormant forgotten unused-topics cleanup clean-up dead old",
+	Command: "barnabas clients --unused-topics 7d",
+	Page:    "docs/operate/daily/clients.md",
+}, {
 	Phrase:  "count a topic's records, or see its first and last offsets",
 	Words:   "count offset watermark high-watermark end-offset number total many length earliest latest",
 	Command: "barnabas get-offsets TOPIC",
