@@ -179,11 +179,12 @@ func TestALinkAndARestoreCarryValidationOrSayWhatIsMissing(t *testing.T) {
 //tier:release builds and starts an earlier release
 func TestABrokerOfTheLastReleaseWithoutValidationIsNamed(t *testing.T) {
 	t.Parallel()
-	_, older := real.ReleaseAt(t, "25a7c042") // 0.11.0
+	_, older := real.ReleaseAt(t, real.Release0_11)
 	c := fixture.Start(t, 3)
 	c.Run(enableValidation)
 	c.Run("topics create orders -c " + validatesValues)
 
+	c.Node(3).Stop()
 	c.Node(3).RestartAs(t, older)
 	c.Await("status", "schema-validation-off", "brokers [3] run Kafka or a release before 0.12.0")
 	c.Via(c.Node(1)).Fails("configs set --topic orders schema.validation.level=payload", "Brokers [3] would store any record")

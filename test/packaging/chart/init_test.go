@@ -105,7 +105,7 @@ func TestTheChartAndTheServiceHaveTheSettingsOfInit(t *testing.T) {
 		promised, _, err := config.Load(filepath.Join(r.node, "server.properties"), nil)
 		must(t, err)
 		deployed := map[string]*config.Broker{
-			"the chart":   podSettings(t, r.secret, "ui.login=true,registry.enabled=true"),
+			"the chart":   podSettings(t, r.secret, "ui.login=true,registry.enabled=true,registry.validation=true"),
 			"the service": serviceSettings(t, r),
 		}
 		for name, settings := range deployed {
