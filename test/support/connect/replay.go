@@ -20,7 +20,8 @@ import (
 )
 
 // Replay is a scene of Connect 3.9.1 on a cluster, with a stand-in for the workers' REST API.
-// That accepts each change, and reports its goal for the connector's tasks.
+// That accepts each change, and reports its goal for the connector's tasks. Unlike real workers, it
+// keeps the tasks of a stopped connector, since the group's assignment does not change.
 type Replay struct {
 	URL string
 
@@ -87,8 +88,6 @@ func (r *Replay) Report(connector, state, trace string) {
 			continue
 		case task == "-1":
 			record.Key = "status-connector-" + connector
-		case state == "STOPPED":
-			record.Value = nil
 		}
 		r.Write(StatusTopic, record)
 	}
