@@ -83,7 +83,7 @@ export const exportPanel = (view, search) => {
       "Both formats have the whole records of all pages: each partition oldest first, up to its end when the download " +
         "starts, without aborted or open transactions. A download stops at 512 MiB. " +
         "CSV is decoded, and has the chosen columns. JSON Lines has the stored bytes, which " +
-        '"barnabas produce --input json" reads back. This command prints the same, without a limit:',
+        '"barnabas produce" reads back with the option --input json. This command prints the same, without a limit:',
     ),
     loaded(view.use("export", { ...search, columns: "" }, { next: () => false }), (lines) =>
       lines.length === 0
