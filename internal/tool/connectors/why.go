@@ -2,7 +2,6 @@ package connectors
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"barnabas/internal/operation/connectors"
@@ -68,9 +67,4 @@ func describeCommand(c *cli.Call, sink connectors.Connector, isAmbiguous bool) s
 		return c.Suggest("connectors", "describe", sink.Name, "--cluster", sink.Cluster)
 	}
 	return c.Suggest("connectors", "describe", sink.Name)
-}
-
-// WithoutGroup is the explanation for a sink that has no group, as one that failed at its start.
-func WithoutGroup(group string) groups.Explanation {
-	return groups.Explanation{Group: group, Backlog: groups.Unknown, Summary: fmt.Sprintf("Its group %s does not exist.", group)}
 }

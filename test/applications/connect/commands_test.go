@@ -51,9 +51,9 @@ func TestTheCommandsShowAndChangeConnectors(t *testing.T) {
 
 func checkWhy(t *testing.T, u fixture.User) {
 	const failure = "Connector archive is FAILED. NoSuchFileException"
-	if text := u.Run("why --group connect-archive"); !strings.HasPrefix(text, failure) {
-		t.Errorf("why for a sink without a group = %q, want it to begin with %q", text, failure)
-	}
+	const missing = "Consumer group 'connect-archive' does not exist"
+	u.Exits(1, "why --group connect-archive", failure, missing)
+	u.Exits(1, "why --group connect-archive -o json", `{"error":"`+failure, missing)
 
 	u.Commit("connect-archive", "order-status", 0, 1)
 	var e groups.Explanation
