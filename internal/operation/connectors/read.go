@@ -144,6 +144,9 @@ func (l *statusLog) read(ctx context.Context, fetch records.Fetcher) error {
 	topic := l.topic
 	for topic.next[l.partition] < l.end && !topic.isForeign() {
 		span := records.Span{Topic: topic.name, Partition: l.partition, Leader: l.leader, From: topic.next[l.partition], To: l.end}
+		if topic.isGuess() {
+			span.MaxBytes = sampleBytes
+		}
 		next, err := fetch(ctx, span, func(r records.Record) bool {
 			topic.apply(r.Record)
 			return !topic.isForeign()

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -59,6 +60,8 @@ type Span struct {
 	Partition int32
 	Leader    int32
 	From, To  int64
+	// MaxBytes, if set, replaces the usual size of a response. A broker still returns one whole batch.
+	MaxBytes int32
 }
 
 // Reader fetches records from leaders.
@@ -140,7 +143,7 @@ func (r Reader) fetchPartition(ctx context.Context, s Span, isolation int8, wait
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.Partition = s.Partition
 	partition.FetchOffset = s.From
-	partition.PartitionMaxBytes = fetchBytes
+	partition.PartitionMaxBytes = cmp.Or(s.MaxBytes, fetchBytes)
 	if r.probedBytes != nil {
 		partition.PartitionMaxBytes = 1 // the broker still returns the first batch
 	}

@@ -72,6 +72,26 @@ func TestAnOpenPageReadsOnlyNewRecords(t *testing.T) {
 	check("after the topic was created again", 0, 0)
 }
 
+func TestLittleIsReadOfAnApplicationsStatusTopic(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t)
+	producer := c.Client(kgo.ProducerBatchMaxBytes(32<<10), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	var all []*kgo.Record
+	for topic, size := range map[string]int{"order-status": 1000, "scan-status": 30_000} {
+		c.CreateTopic(topic, 1)
+		for range (1 << 20) / size {
+			all = append(all, &kgo.Record{Topic: topic, Value: make([]byte, size)})
+		}
+	}
+	c.SendRecords(producer, all...)
+
+	var seen traffic
+	poller(c.User, &seen)()
+	if got, most := seen.bytes.Load(), int64(256<<10); got > most {
+		t.Errorf("bytes read on a cluster without Connect = %d, want at most %d", got, most)
+	}
+}
+
 // playSinks adds a worker with running sinks that have two tasks, committed offsets and a history of failures.
 func playSinks(c *fixture.Cluster, sinks int) {
 	const url = "http://127.0.0.1:1/"
