@@ -39,9 +39,11 @@ func (expiring) Value(any) any { return nil }
 
 func TestAReplayThatIsStoppedSendsNoLetterTwice(t *testing.T) {
 	c := barnabastest.Start(t, barnabastest.WithTopic("jobs", 1), barnabastest.WithTopicConfig("jobs", "cleanup.policy", "compact"),
+		barnabastest.WithTopic("brief", 1),
 		barnabastest.WithProperty("offsets.topic.num.partitions", "1"), barnabastest.WithProperty("group.coordinator.rebalance.protocols", "classic,share"))
 	s, k := serveCluster(t, c, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	post(t, s, "create-queue", `{"name":"q","topic":"jobs","attempts":"1"}`, http.StatusBadRequest, "Attempts must be from 2 to 25")
+	post(t, s, "create-queue", `{"name":"q","topic":"brief","delay":"30d"}`, http.StatusBadRequest, "the delay of 30 d,")
 	post(t, s, "create-queue", `{"name":"q","topic":"jobs"}`, http.StatusOK, "is compacted")
 
 	// Each letter takes a fetch of its own.

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -84,8 +85,8 @@ func (s *Setup) retentionRisk(name string, topic configs.Values) string {
 	if groups.RetentionOutlasts(topic, s.delay()) {
 		return ""
 	}
-	return fmt.Sprintf("the retention of topic %s (retention.ms=%s) does not outlast the delay of %v, so jobs can be deleted before they are due.",
-		name, topic.Text(retentionMsKey), s.delay())
+	return fmt.Sprintf("the retention of topic %s (retention.ms=%s) does not outlast the delay of %s, so jobs can be deleted before they are due.",
+		name, topic.Text(retentionMsKey), prose.Duration(s.delay()))
 }
 
 // delayRisks names the configs of the topic that keep the delay from working.
