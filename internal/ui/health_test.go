@@ -76,6 +76,8 @@ func TestAnOrdinaryUsersPagesCauseNoDenial(t *testing.T) {
 	metrics := "127.0.0.1:" + real.FreePort(t)
 	barnabastest.Start(t, barnabastest.WithTopic("orders", 1),
 		barnabastest.WithProperty("http.listen", metrics),
+		barnabastest.WithProperty("offsets.topic.num.partitions", "1"),
+		barnabastest.WithProperty("group.coordinator.rebalance.protocols", "classic,share"),
 		barnabastest.WithProperty("listeners", "PLAINTEXT://"+plain+",SASL_PLAINTEXT://"+sasl),
 		barnabastest.WithProperty("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
 		barnabastest.WithProperty("super.users", "User:ANONYMOUS"),
@@ -85,13 +87,25 @@ func TestAnOrdinaryUsersPagesCauseNoDenial(t *testing.T) {
 	k, err := kgo.NewClient(kgo.SeedBrokers(plain))
 	must(t, err)
 	defer k.Close()
-	read := kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:alice").Operations(kadm.OpRead)
+
+	// A queue with a delay, a start offset, and the progress of a replay.
+	operator := serve(t, Options{Bootstrap: plain, AllowWrites: true, TokenFile: writeFile(t, testToken)})
+	queue := `{"name":"q","topic":"orders","delay":"15m"}`
+	if response, body := call(t, operator, "api/create-queue", queue, "Authorization: Bearer "+testToken); response.StatusCode != http.StatusOK {
+		t.Fatalf("status of create-queue = %d, want 200: %s", response.StatusCode, body)
+	}
+	commit(t, k, "q.replay", "orders", 0, 0)
+
+	read := kadm.NewACLs().Topics("orders").Groups("q", "q.replay").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:alice").Operations(kadm.OpRead)
 	_, err = kadm.NewClient(k).CreateACLs(t.Context(), read)
 	must(t, err)
 
 	login := cli.WithLogin(map[string]string{"security.protocol": "SASL_PLAINTEXT"}, "PLAIN", "alice", "secret")
 	s := serve(t, Options{Bootstrap: sasl, Properties: login, TokenFile: writeFile(t, testToken)})
-	for _, page := range []string{"overview", "totals", "verdict", "topics", "topic?name=orders", "groups", "clients"} {
+	for _, page := range []string{
+		"overview", "totals", "verdict", "topics", "topic?name=orders", "groups", "clients",
+		"share-group?name=q", "group-lag?kind=share&name=q", "group-lag?kind=kafka&name=q.replay",
+	} {
 		want := http.StatusOK
 		if page == "clients" {
 			want = http.StatusForbidden

@@ -72,7 +72,7 @@ func Explain(
 		return Explanation{}, err
 	}
 
-	if queue := ReplayedQueue(ctx, k, before.report.Group); queue != "" && !before.report.isShare {
+	if queue := describeReplayedQueue(ctx, k, before.report.Group); queue.Group != "" && !before.report.isShare {
 		return explainReplays(ctx, k, before.report, queue), nil
 	}
 	if *before.report.TotalBacklog == 0 {

@@ -120,7 +120,7 @@ func (r *ShareReport) Report(ctx context.Context, k *kgo.Client) (Report, error)
 	if r.Unavailable != nil {
 		return Report{}, r.Unavailable
 	}
-	report := Report{Group: r.Group, State: r.State, Members: r.Members, isShare: true}
+	report := Report{Group: r.Group, State: r.State, Members: r.Members, Allowed: r.Described.AuthorizedOperations, isShare: true}
 	if len(r.Offsets) == 0 { // kadm would list all topics
 		return report, nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/protocol/recordage"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,7 +64,7 @@ func retentionReasons(ctx context.Context, k *kgo.Client, r Report, delay time.D
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 
-	for _, topic := range slices.Sorted(slices.Values(partitionsOf(r.Partitions()).Topics())) {
+	for _, topic := range withReadableConfigs(ctx, k, partitionsOf(r.Partitions()).Topics()) {
 		values, err := configs.Read(ctx, k, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
 		if err != nil || RetentionOutlasts(values, delay) {
 			continue
@@ -73,4 +74,29 @@ func retentionReasons(ctx context.Context, k *kgo.Client, r Report, delay time.D
 		reasons = append(reasons, Reason{Cause: ShortRetention, Topic: topic, Text: fmt.Sprintf(format, topic, values.Text(retentionKey), prose.Duration(delay))})
 	}
 	return reasons
+}
+
+// withReadableConfigs sorts topics, without those whose configs the brokers would deny and log.
+func withReadableConfigs(ctx context.Context, k *kgo.Client, names []string) (readable []string) {
+	if len(names) == 0 { // that would ask for all
+		return nil
+	}
+
+	request := kmsg.NewPtrMetadataRequest()
+	request.IncludeTopicAuthorizedOperations = true
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := request.RequestWith(ctx, k)
+	if err != nil {
+		return nil
+	}
+
+	for _, t := range response.Topics {
+		if t.Topic != nil && acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs) {
+			readable = append(readable, *t.Topic)
+		}
+	}
+	slices.Sort(readable)
+	return readable
 }

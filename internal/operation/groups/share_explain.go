@@ -53,7 +53,7 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 	}
 
 	activity, complete := d.ShareActivity, d.complete
-	_, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group))
+	_, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group, r.Allowed))
 	if complete {
 		e.explainStuck(activity, len(r.Members))
 	}
@@ -83,12 +83,14 @@ const replayRemedy = `Remove the cause of the failures, and then send them back 
 
 // explainReplays explains the group that holds the progress of a queue's replays. It has a member
 // only during a replay, so the advice for a group without consumers would do harm.
-func explainReplays(ctx context.Context, k *kgo.Client, r Report, queue string) Explanation {
+func explainReplays(ctx context.Context, k *kgo.Client, r Report, share ShareReport) Explanation {
+	queue := share.Group
 	e := Explanation{Group: r.Group, Backlog: *r.TotalBacklog, Reasons: []Reason{}}
 	e.Summary = fmt.Sprintf("Group %s holds the progress of the replays of share group %s. "+
 		"Keep it: without it, the next replay sends the earlier dead letters again, and finished jobs run twice.", r.Group, queue)
 
-	switch _, toReplay := countLetters(ctx, k, queue, shareSettings(ctx, k, queue)); {
+	settings := shareSettings(ctx, k, queue, share.Described.AuthorizedOperations)
+	switch _, toReplay := countLetters(ctx, k, queue, settings); {
 	case toReplay > 0:
 		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("The queue has %s to replay. "+replayRemedy, prose.Count(toReplay, "dead letter"), queue)})
 	case toReplay == Unknown && e.Backlog != 0:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,17 +38,23 @@ const replaySuffix = ".replay"
 
 // ReplayedQueue returns the share group whose ReplayGroup has a name, or "" if the client sees none.
 func ReplayedQueue(ctx context.Context, k *kgo.Client, name string) string {
+	return describeReplayedQueue(ctx, k, name).Group
+}
+
+// describeReplayedQueue returns the report of ReplayedQueue, which is empty if there is none.
+func describeReplayedQueue(ctx context.Context, k *kgo.Client, name string) ShareReport {
 	share, hasSuffix := strings.CutSuffix(name, replaySuffix)
 	if !hasSuffix {
-		return ""
+		return ShareReport{}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
-	if _, err := DescribeShare(ctx, k, share); err != nil {
-		return ""
+	queue, err := DescribeShare(ctx, k, share)
+	if err != nil {
+		return ShareReport{}
 	}
-	return share
+	return queue
 }
 
 // ShareRecords counts a share group's records by what has become of them. Each number may be Unknown.
@@ -67,7 +75,7 @@ type ShareRecords struct {
 func (r *ShareReport) CountRecords(ctx context.Context, k *kgo.Client) {
 	n := &ShareRecords{Waiting: Unknown, InFlight: Unknown, Dropped: Unknown}
 	r.Records = n
-	settings := shareSettings(ctx, k, r.Group)
+	settings := shareSettings(ctx, k, r.Group, r.Described.AuthorizedOperations)
 	n.DeadLetterTopic = settings.Text(DeadLetterTopicKey)
 	n.DeadLettered, n.ToReplay = countLetters(ctx, k, r.Group, settings)
 
@@ -94,19 +102,31 @@ func (r *ShareReport) CountRecords(ctx context.Context, k *kgo.Client) {
 // WaitingLetters returns the group's dead letters that no replay has passed, or Unknown. If the client
 // may not see the progress of replays, it returns all of them.
 func (r *ShareReport) WaitingLetters(ctx context.Context, k *kgo.Client) int64 {
-	all, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group))
+	all, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group, r.Described.AuthorizedOperations))
 	if toReplay == Unknown {
 		return all
 	}
 	return toReplay
 }
 
-// shareSettings returns a group's configs, or nil if they cannot be read.
-func shareSettings(ctx context.Context, k *kgo.Client, group string) configs.Values {
+// shareSettings returns a group's configs, or nil if they cannot be read. It takes the client's rights
+// on the group, because pages poll this and brokers log each denial.
+func shareSettings(ctx context.Context, k *kgo.Client, group string, allowed []kadm.ACLOperation) configs.Values {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
+	if len(allowed) > 0 && !slices.Contains(allowed, kadm.OpDescribeConfigs) && reportsConfigRights(ctx, k) {
+		return nil
+	}
+
 	values, _ := configs.Read(ctx, k, configs.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: group})
 	return values
+}
+
+// reportsConfigRights reports whether a group's rights are known to include those on its configs.
+// Some releases of Apache Kafka leave them out even for a super user, so it takes a Barnabas command.
+func reportsConfigRights(ctx context.Context, k *kgo.Client) bool {
+	var rights acl.Operations
+	return command.Call(ctx, k.Request, adminreq.RightsCommand, struct{}{}, &rights) == nil
 }
 
 // shareActivity adds up the brokers that respond, and reports whether all have.

@@ -227,6 +227,10 @@ await step("a reader is offered no change", async () => {
     Reset: "Read on the group orders.readers",
   });
   await checkLayout("reader-group");
+
+  if (ON_KAFKA) return;
+  await open("broker?name=1");
+  await see("section.card", "Log directories", "needs Describe on the cluster");
 });
 
 await step("a reader may check a schema, and no more", async () => {
