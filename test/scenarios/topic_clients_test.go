@@ -87,6 +87,11 @@ func TestATopicsClientsAreListedOnlyForThoseWhoMayDescribeIt(t *testing.T) {
 	awaitVerdicts(c.User, "1s", "orders unused", "salaries unused")
 	awaitVerdicts(billing, "1s", "orders unused")
 
+	// A script may read with consume, so the verdict comes with a warning.
+	c.Run("consume salaries")
+	c.Succeeds("clients --unused-topics 1s", "salaries unused", "barnabas consume without --group")
+	c.Succeeds("clients --topic salaries", "reads", "adminclient-")
+
 	// Any topic may be the one that a hidden group subscribes to.
 	c.Client(kgo.ConsumerGroup("accounting"), kgo.ConsumeTopics("salaries"))
 	fixture.Lacks(t, billing.Await("clients --unused-topics 1s", "Unknown for orders", "may not describe it"), "salaries")
