@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -21,9 +22,13 @@ import (
 // pingInterval is also the wait before the first ping, so that a quick command sends none.
 const pingInterval = time.Second
 
+// silenceLimit outlasts a short pause of a broker. With the ten seconds between two samples of a
+// group, it still lets why finish within 30 seconds.
+const silenceLimit = 10 * time.Second
+
 // errSilent fails a connection to a broker that does not respond. kgo would repeat a request
 // to a coordinator after any other cause than EPERM.
-var errSilent error = &ScriptError{fmt.Sprintf("no response within %v", WhyTimeout), syscall.EPERM}
+var errSilent error = &ScriptError{fmt.Sprintf("no response within %v", silenceLimit), syscall.EPERM}
 
 // watchdog makes a broker that hangs look like one that has crashed, which clients get around at
 // once. Shorter timeouts would not do: they also fail a broker that is only slow, and each of a
@@ -41,12 +46,12 @@ type watchdog struct {
 }
 
 type watchedBroker struct {
-	conns               []net.Conn // the command's, which may be closed
+	aborts              []func() // of the command's dials and connections, which may have ended
 	isSilent, wasSilent bool
 }
 
 // WithoutSilentBrokers runs a command whose clients stop waiting for a broker that has left a ping
-// without a response for WhyTimeout. It names those brokers in the error, or else in a warning.
+// without a response for silenceLimit. It names those brokers in the error, or else in a warning.
 func (c *Call) WithoutSilentBrokers(run func(*Call) error) error {
 	ctx, cancel := context.WithCancel(c.Context)
 	w := &watchdog{ctx: ctx}
@@ -79,22 +84,29 @@ func (w *watchdog) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 	plain.Close()
 
 	watchedDial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		if !w.admit(address, nil, opts) {
-			return nil, &net.OpError{Op: "dial", Net: network, Err: errSilent}
+		silent := &net.OpError{Op: "dial", Net: network, Err: errSilent}
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		if !w.admit(address, func() { cancel(silent) }, opts) {
+			return nil, silent
 		}
+
 		conn, err := dial(ctx, network, address)
-		if err == nil && !w.admit(address, conn, opts) {
+		if err != nil && errors.Is(context.Cause(ctx), silent) {
+			return nil, silent
+		}
+		if err == nil && !w.admit(address, func() { conn.Close() }, opts) {
 			conn.Close()
-			return nil, &net.OpError{Op: "dial", Net: network, Err: errSilent}
+			return nil, silent
 		}
 		return conn, err
 	}
 	return []kgo.Opt{kgo.DialTLSConfig(nil), kgo.Dialer(watchedDial)}, nil
 }
 
-// admit reports whether a broker may be used, and remembers the connection to it, if that is not nil.
+// admit reports whether a broker may be used, and remembers how to abort that use.
 // The first call for an address starts its pings.
-func (w *watchdog) admit(address string, conn net.Conn, opts []kgo.Opt) bool {
+func (w *watchdog) admit(address string, abort func(), opts []kgo.Opt) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ctx.Err() != nil {
@@ -107,45 +119,67 @@ func (w *watchdog) admit(address string, conn net.Conn, opts []kgo.Opt) bool {
 		w.mu.brokers[address] = broker
 		w.pingers.Go(func() { w.ping(address, opts) })
 	}
-	if conn != nil {
-		broker.conns = append(broker.conns, conn)
-	}
+	broker.aborts = append(broker.aborts, abort)
 	return !broker.isSilent
 }
 
 // ping goes on after a silence, since the broker may only have paused.
 func (w *watchdog) ping(address string, opts []kgo.Opt) {
 	// A broker responds to a connection's requests in order, so the pings need a client of their own.
-	pinger, err := kgo.NewClient(slices.Concat(opts, []kgo.Opt{kgo.SeedBrokers(address), kgo.WithContext(w.ctx)})...)
+	var deadline pingDeadline
+	own := []kgo.Opt{kgo.SeedBrokers(address), kgo.WithContext(w.ctx), kgo.DialTimeout(silenceLimit), kgo.WithHooks(&deadline)}
+	pinger, err := kgo.NewClient(slices.Concat(opts, own)...)
 	if err != nil {
 		return
 	}
 	defer pinger.Close()
 
 	for pacing.Sleep(w.ctx, pingInterval) {
-		ctx, cancel := context.WithTimeout(w.ctx, WhyTimeout)
+		ctx, cancel := context.WithCancel(w.ctx)
+		timer := time.AfterFunc(silenceLimit, cancel)
+		deadline.timer.Store(timer)
+		deadline.since.Store(new(time.Now()))
 		_, err := pinger.SeedBrokers()[0].Request(ctx, operation.NewBrokersRequest())
+		hasExpired := !timer.Stop()
 		cancel()
+
+		// A command's own timeouts can end it before silenceLimit, and its result then lacks this broker too.
+		isOverdue := w.ctx.Err() != nil && time.Since(*deadline.since.Load()) >= WhyTimeout
 
 		// Any other failure is as quick for the command's own requests, which then report its cause.
 		timeout, ok := errors.AsType[net.Error](err)
-		for _, conn := range w.record(address, ok && timeout.Timeout()) {
-			conn.Close()
+		for _, abort := range w.record(address, err != nil && (hasExpired || isOverdue) || ok && timeout.Timeout()) {
+			abort()
 		}
 	}
 }
 
-// record stores the result of a ping, and returns the connections to close.
-func (w *watchdog) record(address string, isSilent bool) (stuck []net.Conn) {
+// pingDeadline starts a ping's time again at each response. The first ping takes seven round
+// trips with TLS and SCRAM, and their sum would make a distant broker look silent.
+type pingDeadline struct {
+	timer atomic.Pointer[time.Timer]
+	since atomic.Pointer[time.Time] // the ping's start or the last response
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (d *pingDeadline) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, err error) {
+	if timer := d.timer.Load(); timer != nil && err == nil {
+		timer.Reset(silenceLimit)
+		d.since.Store(new(time.Now()))
+	}
+}
+
+// record stores the result of a ping, and returns the aborts to call.
+func (w *watchdog) record(address string, isSilent bool) (aborts []func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	broker := w.mu.brokers[address]
 	broker.isSilent = isSilent
 	if isSilent {
 		broker.wasSilent = true
-		stuck, broker.conns = broker.conns, nil
+		aborts, broker.aborts = broker.aborts, nil
 	}
-	return stuck
+	return aborts
 }
 
 // stop holds the lock while it cancels, so that no late dial adds a goroutine during the wait.
@@ -170,5 +204,5 @@ func (w *watchdog) describeSilent(r *reach) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s did not respond within %v", strings.Join(names, " and "), WhyTimeout)
+	return strings.Join(names, " and ") + " did not respond in time"
 }
