@@ -143,6 +143,7 @@ func TestAnUnknownCommandNamesTheNearestOne(t *testing.T) {
 	for line, want := range map[string]string{
 		"producer": "produce", "consumer": "consume", "topcs list": "topics", "brokers": "status", "ls": "topics list",
 		"create topic orders -p 3": "topics create", "get topics": "topics list", "describe group g": "groups describe",
+		"stat": "status", "dump": "dump-log", "reassign": "reassign-partitions",
 	} {
 		if _, err := run(strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), "did you mean "+want+"?") {
 			t.Errorf("%s: %v, want a question about %s", line, err, want)

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"barnabas/internal/tool/cli"
@@ -25,9 +27,14 @@ var synonyms = map[string]string{
 // unknownCommand returns the error for a command line whose first word is no command.
 func unknownCommand(root *cobra.Command, args []string) error {
 	meant := meantCommand(root, args)
-	if similar := root.SuggestionsFor(args[0]); meant == "" && len(similar) > 0 && !howto.IsWord(args[0]) {
+	similar := root.SuggestionsFor(args[0])
+	if meant == "" && len(similar) > 0 && !howto.IsWord(args[0]) {
 		return fmt.Errorf("unknown command %q; did you mean %s?", args[0], strings.Join(similar, " or "))
 	}
+
+	// A task's word is no misspelling, but it can be the beginning of a name, as "dump" is.
+	begun := slices.DeleteFunc(similar, func(name string) bool { return !strings.HasPrefix(name, args[0]) })
+	meant = cmp.Or(meant, strings.Join(begun, " or "))
 
 	message := fmt.Sprintf("unknown command %q; barnabas --help lists the commands", args[0])
 	if meant != "" {
