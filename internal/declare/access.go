@@ -49,7 +49,7 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 		return acl.IsGroup(a.Principal) && a.Permission == kmsg.ACLPermissionTypeAllow && !current.acls[a.Binding]
 	}
 	if slices.ContainsFunc(s.ACLs, allowsGroup) {
-		current.grantsToNobody = !acls.HasGroupsClaim(ctx, c.Kafka)
+		current.grantsToNobody = acls.LacksGroupsClaim(ctx, c.Kafka)
 	}
 
 	if len(s.Users) == 0 {

@@ -17,13 +17,13 @@ const (
 	groupsClaimTimeout = 3 * time.Second
 )
 
-// NoGroupsWarning is for whoever allows a group something, unless [HasGroupsClaim].
+// NoGroupsWarning is for whoever allows a group something, if [LacksGroupsClaim].
 const NoGroupsWarning = "an ACL for a Group: principal grants nothing until the brokers have " + groupsClaimKey +
-	", and none was seen to have it. For a login with a password or a certificate, use User:NAME"
+	", and none has it. For a login with a password or a certificate, use User:NAME"
 
-// HasGroupsClaim reports whether a broker is known to take groups from OAuth tokens. It is false if the
-// client may not describe the brokers' configs.
-func HasGroupsClaim(ctx context.Context, k kmsg.Requestor) bool {
+// LacksGroupsClaim reports whether it is known that no broker takes groups from OAuth tokens. It is
+// false if a broker does not respond, or if the client may not describe its configs.
+func LacksGroupsClaim(ctx context.Context, k kmsg.Requestor) bool {
 	ctx, cancel := context.WithTimeout(ctx, groupsClaimTimeout)
 	defer cancel()
 	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
@@ -35,24 +35,41 @@ func HasGroupsClaim(ctx context.Context, k kmsg.Requestor) bool {
 	// The goroutines end with ctx, and the channel has room for all of their results.
 	results := make(chan bool, len(cluster.Brokers))
 	for _, broker := range cluster.Brokers {
-		go func() { results <- brokerHasGroupsClaim(ctx, k, broker.NodeID) }()
+		go func() { results <- brokerLacksGroupsClaim(ctx, k, broker.NodeID) }()
 	}
 	for range cluster.Brokers {
-		if <-results {
-			return true
+		if !<-results {
+			return false
 		}
 	}
-	return false
+	return true
 }
 
-func brokerHasGroupsClaim(ctx context.Context, k kmsg.Requestor, id int32) bool {
-	described, _ := configs.Describe(ctx, k, configs.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: strconv.Itoa(int(id))})
+func brokerLacksGroupsClaim(ctx context.Context, k kmsg.Requestor, id int32) bool {
+	described, err := configs.Describe(ctx, k, configs.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: strconv.Itoa(int(id))})
+	if err != nil {
+		return false
+	}
+
+	var listsClaim, hasOAuth bool
 	for _, c := range described {
-		// The key may begin with a listener, and a broker may hide the value of such a key.
-		isSet := c.IsSensitive || c.Value != nil && strings.TrimSpace(*c.Value) != ""
-		if strings.HasSuffix(c.Name, groupsClaimKey) && isSet {
-			return true
+		var value string
+		if c.Value != nil {
+			value = strings.TrimSpace(*c.Value)
+		}
+
+		// A key may begin with a listener, and a broker may hide the value of such a key.
+		switch {
+		case strings.HasSuffix(c.Name, groupsClaimKey):
+			if c.IsSensitive || value != "" {
+				return false
+			}
+			listsClaim = true
+		case strings.HasSuffix(c.Name, "sasl.enabled.mechanisms"):
+			hasOAuth = hasOAuth || c.IsSensitive || strings.Contains(value, "OAUTHBEARER")
 		}
 	}
-	return false
+
+	// 0.11.0 does not list the claim even if it is set.
+	return listsClaim || !hasOAuth
 }

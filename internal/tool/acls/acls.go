@@ -53,7 +53,7 @@ func warnOfUnknownGroups(c *cli.Call, store aclStore) {
 	if !slices.ContainsFunc(c.Args.Trimmed("allow-principal"), acl.IsGroup) {
 		return
 	}
-	if brokers, ok := store.(brokerACLs); !ok || !acls.HasGroupsClaim(c.Context, brokers.client) {
+	if brokers, ok := store.(brokerACLs); ok && acls.LacksGroupsClaim(c.Context, brokers.client) {
 		fmt.Fprintf(c.Err, "Warning: %s.\n", acls.NoGroupsWarning)
 	}
 }

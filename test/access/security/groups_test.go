@@ -291,6 +291,18 @@ func TestAnACLForAGroupGetsNoWarningWhereABrokerHasTheClaim(t *testing.T) {
 	}
 }
 
+func TestAnACLForAGroupGetsAWarningOnlyIfTheClaimIsKnownToBeMissing(t *testing.T) {
+	t.Parallel()
+	const add = "acls add --allow-principal Group:ops --operation Read --topic pay"
+	b := startGroupBroker(t, groupsClaim+"=", "super.users=User:nobody", "allow.everyone.if.no.acl.found=true")
+	b.Succeeds(add, "grants nothing until")
+
+	// The cluster's first ACL leaves this client without DescribeConfigs.
+	b.Succeeds("acls add --allow-principal User:ANONYMOUS --operation Alter --cluster --force")
+	b.Await("acls list", "operation=ALTER")
+	fixture.Lacks(t, b.Succeeds(add), "grants nothing until")
+}
+
 func TestAMemberOfAGroupCannotProlongADelegationToken(t *testing.T) {
 	t.Parallel()
 	b := startGroupBroker(t)
