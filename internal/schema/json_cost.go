@@ -23,6 +23,8 @@ const (
 	// user, and so may also quote encodeQuoting bytes.
 	encodeTimeout = 2 * time.Second
 	encodeQuoting = 8 * maxQuoting
+	// encodeReading bounds what they read to accept a record from its text, which takes about a second.
+	encodeReading = 2 * maxQuoting
 )
 
 var errMatching = limitError(fmt.Sprintf("matching its patterns takes more than %d steps", maxMatching))
@@ -41,14 +43,9 @@ func newJSONCost(patternSizes map[string]int, quoting int, deadline time.Time) *
 	return c
 }
 
-// visit charges the application of one schema to a value. The library's error quotes the value, and each schema above
-// copies that. One error ends the validation, unless the schema is tentative, as a branch of anyOf is.
-func (c *jsonCost) visit(s *object, value any, depth int, tentative bool) error {
-	copies := 1
-	if tentative {
-		copies += depth
-	}
-	if err := c.quoting.spend(copies * quotedSize(value)); err != nil {
+// visit charges the application of one schema to a value. copies is how often an error of that may be copied.
+func (c *jsonCost) visit(s *object, value any, copies int) error {
+	if err := c.quoting.spend((1 + copies) * readSize(s, value)); err != nil {
 		return err
 	}
 
@@ -69,6 +66,31 @@ func (c *jsonCost) visit(s *object, value any, depth int, tentative bool) error 
 		return errMatching
 	}
 	return nil
+}
+
+// readSize is how much of a value the keywords of one schema may read or quote, apart from the schemas within it.
+func readSize(s *object, value any) int {
+	if _, isNumber := value.(json.Number); isNumber || declaredTypes(s)&typeOfValue(value) == 0 {
+		return quotedSize(value)
+	}
+	for _, keyword := range s.names() {
+		// The library ignores the case of keywords, and declaredTypes does not.
+		switch strings.ToLower(keyword) {
+		case "enum", "const", "contains", "uniqueitems", "pattern", "minlength", "maxlength":
+			return quotedSize(value)
+		case "type":
+			if keyword != "type" {
+				return quotedSize(value)
+			}
+		}
+	}
+
+	size := quotedSize(nil)
+	o, _ := value.(*object)
+	for _, name := range o.names() {
+		size += len(name)
+	}
+	return size
 }
 
 // quotedSize is the length of a value's text, plus what it costs to print each value within it.

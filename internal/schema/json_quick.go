@@ -17,7 +17,7 @@ import (
 // as it would under "not".
 
 const (
-	maxQuickDepth    = 128
+	maxQuickDepth    = 256
 	maxQuickRequired = 64 // one bit for each
 	// quickPasses is how often a record's bytes may be read. Each level of nesting reads them again.
 	quickPasses = 64
@@ -262,6 +262,11 @@ func scalarSet(values []any) map[any]bool {
 
 // accepts reports whether a record is certain to be valid.
 func (s *quickSchema) accepts(text []byte) bool {
+	return s.acceptsWithin(text, min(quickPasses*(len(text)+64), maxQuoting))
+}
+
+// acceptsWithin reads at most the given number of bytes.
+func (s *quickSchema) acceptsWithin(text []byte, reading int) bool {
 	// Such an escape may be half of a surrogate pair, which parseTree rejects.
 	if bytes.Contains(text, []byte(`\ud`)) || bytes.Contains(text, []byte(`\uD`)) {
 		return false
@@ -270,7 +275,7 @@ func (s *quickSchema) accepts(text []byte) bool {
 		return false
 	}
 
-	r := quickRun{bytesLeft: min(quickPasses*(len(text)+64), maxQuoting), matchingLeft: maxMatching}
+	r := quickRun{bytesLeft: reading, matchingLeft: maxMatching}
 	return r.fits(s, bytes.TrimSpace(text), 0)
 }
 
