@@ -16,8 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// whyMisfits names the clients whose records have lately failed a topic's schema validation, since librdkafka
-// does not show the broker's reason. For another topic, or a user who may not read its configs, it returns nothing.
+// whyMisfits names the clients whose records have lately failed or waited for a topic's schema validation, since
+// librdkafka does not show the broker's reason. For another topic, or a user who may not read its configs,
+// it returns nothing.
 func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []string) {
 	describing, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
 	defer cancel()
@@ -35,7 +36,7 @@ func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []s
 
 	for _, client := range listing.Clients {
 		for _, f := range client.Failures {
-			if f.Kind == table.Misfit && f.Resource == topic {
+			if (f.Kind == table.Misfit || f.Kind == table.Deferred) && f.Resource == topic {
 				sentences = append(sentences, fmt.Sprintf("%s %s.", client.Name(), clients.Describe(f)))
 			}
 		}

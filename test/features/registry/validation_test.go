@@ -174,6 +174,19 @@ func TestALinkAndARestoreCarryValidationOrSayWhatIsMissing(t *testing.T) {
 	target.Run("mirror promote --name data")
 	expectVerdict(t, target.User, "orders", "\x00\x00\x00\x00\x01\x02", nil)
 	expectVerdict(t, target.User, "orders", "\x00\x00\x00\x00\x02\x02", kerr.InvalidRecord)
+
+	// A paused link gives none, and a producer that then retries shows no reason.
+	target.Run("mirror pause --name schemas")
+	producer := target.Client(kgo.ClientID("waiting"))
+	defer producer.Close()
+	target.Eventually(func() error {
+		producer.Produce(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("\x00\x00\x00\x00\x02\x02")}, nil)
+		if why := target.Run("why --topic orders"); !strings.Contains(why, "had to retry records for topic orders") {
+			return fmt.Errorf("why names no client that retries:\n%s", why)
+		}
+		return nil
+	})
+	target.Succeeds("clients --failing", "waiting", "could not be validated")
 }
 
 //tier:release builds and starts an earlier release
@@ -183,12 +196,16 @@ func TestABrokerOfTheLastReleaseWithoutValidationIsNamed(t *testing.T) {
 	c := fixture.Start(t, 3)
 	c.Run(enableValidation)
 	c.Run("topics create orders -c " + validatesValues)
+	c.Run("topics create alone --replica-assignment 3 -c " + validatesValues)
 
 	c.Node(3).Stop()
 	c.Node(3).RestartAs(t, older)
 	c.Await("status", "schema-validation-off", "brokers [3] run Kafka or a release before 0.12.0")
+	c.Await("status", "topic alone asks for schema validation")
 	c.Via(c.Node(1)).Fails("configs set --topic orders schema.validation.level=payload", "Brokers [3] would store any record")
 
-	c.Via(c.Node(3)).Run("configs alter --topic orders --delete-config confluent.value.schema.validation")
+	for _, topic := range []string{"orders", "alone"} {
+		c.Via(c.Node(3)).Run("configs alter --topic " + topic + " --delete-config confluent.value.schema.validation")
+	}
 	c.AwaitGone("status", "schema-validation-off")
 }
