@@ -297,6 +297,9 @@ func TestCheckConfigWarnsOfAPrincipalThatNamesTheClient(t *testing.T) {
 		"listener.name.apps." + subjectClaimKey + "=azp ui.bootstrap.servers=other:1": true,
 		"listener.name.ui." + subjectClaimKey + "=sub " + subjectClaimKey + "=azp":    false,
 		subjectClaimKey + "=azp ui.command.config=" + writeFile(t, passwords):         false,
+
+		"listener.name.apps." + subjectClaimKey + "=azp ui.bootstrap.servers=other:2,localhost:2": false,
+		"listener.name.apps." + subjectClaimKey + "=azp ui.bootstrap.servers=other:3,localhost:3": true,
 	} {
 		warning, err := CheckBroker(brokerConfig(t, broker+properties))
 		if err != nil || strings.Contains(warning, subjectClaimKey) != want {
