@@ -63,6 +63,9 @@ var asking = []string{
 	"consume b --group running",
 	"groups reset-offsets two --to-earliest --execute",
 	"restore --topic payroll --as open",
+
+	// New in 0.12.0.
+	"transactions forceTerminateTransaction --transactionalId payments",
 }
 
 // preparing has the lines that run unasked, in order, and leave what those of asking need.
@@ -105,6 +108,10 @@ var unasked = []string{
 	"cluster unregister --id 7",
 	"configs alter a --add-config retention.ms=30d",
 	"configs alter --user alice --add-config producer_byte_rate=1048576",
+	"connectors restart archive --url @W",
+	"connectors pause archive --url @W",
+	"connectors stop archive --url @W",
+	"connectors resume archive --url @W",
 	"consume a --group one --max-messages 1",
 	"delegation-tokens create --max-life-time-period 1d" + onDamaged,
 	"delegation-tokens renew --hmac @H --renew-time-period 1h" + onDamaged,

@@ -5,8 +5,10 @@ package compat
 import (
 	"bytes"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	workers "barnabas/test/support/connect"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
@@ -39,6 +42,7 @@ type unattendedScript struct {
 //
 //	@Z  the ZooKeeper of the first cluster
 //	@R  its schema registry
+//	@W  a worker of Kafka Connect on it
 //	@S  the source of its mirror, which has three nodes
 //	@D  the SASL listener of a cluster with a corrupt record, which could hinder a backup or a move in the others
 //	@H  the HMAC of a delegation token there
@@ -65,6 +69,8 @@ func newUnattendedScript(t *testing.T) unattendedScript {
 	c.CreateStreamsGroup("app", "a")
 	member := c.Client(kgo.ConsumerGroup("running"), kgo.ConsumeTopics("b"))
 	fixture.Check(t, member.PollRecords(c.Context(), 1).Err())
+	_, _, err := c.Client(kgo.TransactionalID("payments")).ProducerID(c.Context())
+	fixture.Check(t, err)
 
 	for name, text := range map[string]string{
 		"cluster.yaml": "topics: [{name: declared}]",
@@ -81,8 +87,20 @@ func newUnattendedScript(t *testing.T) unattendedScript {
 	stageDamage(t, damaged, dir)
 	hmac := stageToken(t, damaged.At(login), dir)
 
-	places := strings.NewReplacer("@Z", c.Node(1).Keeper, "@R", "http://"+c.Node(1).Registry, "@S", source.Bootstrap, "@D", login, "@H", hmac)
+	places := strings.NewReplacer("@Z", c.Node(1).Keeper, "@R", "http://"+c.Node(1).Registry, "@S", source.Bootstrap, "@D", login, "@H", hmac,
+		"@W", stageWorker(c.User))
 	return unattendedScript{t, c, source, dir, places}
+}
+
+// stageWorker returns the URL of a worker of Kafka Connect whose failed connector "archive" obeys each change.
+func stageWorker(u fixture.User) string {
+	replay := workers.Play(u, "failed")
+	states := map[string]string{"restart": "RUNNING", "pause": "PAUSED", "stop": "STOPPED", "resume": "RUNNING"}
+	replay.OnChange(func(w http.ResponseWriter, r *http.Request) {
+		replay.Report("archive", states[path.Base(r.URL.Path)], "")
+		w.WriteHeader(http.StatusAccepted)
+	})
+	return replay.URL
 }
 
 // stageStoppedVoter copies a node's data to stopped-voter in dir. A recovery of the copy leaves the cluster as it is.
