@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 )
 
@@ -172,5 +173,39 @@ func TestRESTProxyMemoryWhileBrokersAreFrozen(t *testing.T) {
 			t.Errorf("with a timeout of %v, peak memory = %.0f MB, want under %d MB", timeout, peak, limitMB)
 		}
 		proxy.Stop()
+	}
+}
+
+// TestRESTProxyStoresABurstOverHTTPS sends 2,000 webhooks at once, with a login, to the cluster of barnabas init.
+// It needs an idle machine: a sender that gets no CPU time for seconds is closed as stalled.
+func TestRESTProxyStoresABurstOverHTTPS(t *testing.T) {
+	const webhooks, password = 2000, "a-password-of-the-sender"
+	c := fixture.Init(t, 3)
+	c.Run("users create app --produce hooks --password-file " + fixture.PropertiesFile(t, password))
+	c.CreateTopic("hooks", 1)
+	for _, n := range c.Nodes {
+		c.Login("app", password).Via(n).Await("topics list", "hooks")
+	}
+
+	address := "127.0.0.1:" + real.FreePort(t)
+	p := real.Start(t, "rest-proxy", c.Command("rest-proxy --login --listen "+address+" --tls-cert-file "+c.Nodes[0].Home()+"/server.pem"))
+	p.UntilRunning(time.Minute, "the proxy's address", func() bool { return strings.Contains(p.Output(), address) })
+	proxy := restProxy{p, "https://app:" + password + "@" + address, &http.Client{Transport: &http.Transport{DialTLSContext: c.DialTLS}}}
+
+	body, start := restBody(1, `"`+strings.Repeat("x", 140_000)+`"`), time.Now()
+	var acknowledged atomic.Int64
+	var running sync.WaitGroup
+	for range webhooks {
+		running.Go(func() {
+			if proxy.post(t, "hooks", body) == http.StatusOK {
+				acknowledged.Add(1)
+			}
+		})
+	}
+	running.Wait()
+
+	t.Logf("the burst took %.1f s", time.Since(start).Seconds())
+	if _, end, err := c.Bounds("hooks", 0); err != nil || acknowledged.Load() != webhooks || end < webhooks {
+		t.Errorf("%d webhooks got 200, and %d are stored (%v), want %d", acknowledged.Load(), end, err, webhooks)
 	}
 }

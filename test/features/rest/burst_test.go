@@ -9,9 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -132,31 +130,4 @@ func TestWrongPasswordsDoNotFillTheProxy(t *testing.T) {
 	}
 	proxy.client.Timeout = 50 * time.Second
 	proxy.send(http.MethodGet, "/healthz", nil).expect(t, 200)
-}
-
-//tier:release writes 280 MB three times, and needs a machine that is not busy with other tests' handshakes
-func TestTwoThousandWebhooksAtOnceAreStoredOverHTTPS(t *testing.T) {
-	const webhooks = 2000
-	c := fixture.Init(t, 3)
-	c.Run("users create app --produce app.* --password-file " + fixture.PropertiesFile(t, password))
-	c.CreateTopic("app.hooks", 1)
-	for _, n := range c.Nodes {
-		c.Login("app", password).Via(n).Await("topics list", "app.hooks")
-	}
-	proxy, _ := startProxy(t, c.User, "--login --tls-cert-file "+c.Nodes[0].Home()+"/server.pem")
-	proxy.client = &http.Client{Transport: &http.Transport{DialTLSContext: c.DialTLS}}
-	proxy = proxy.as("app", password)
-
-	body := strings.Repeat("x", 140_000)
-	replies := make([]reply, webhooks)
-	var senders sync.WaitGroup
-	for i := range replies {
-		senders.Go(func() { replies[i] = proxy.post("/topics/app.hooks/raw", body) })
-	}
-	senders.Wait()
-
-	if failed := slices.DeleteFunc(replies, func(r reply) bool { return r.status == http.StatusOK }); len(failed) > 0 {
-		t.Errorf("%d webhooks failed, the first with %d %.200s; want 200 for all", len(failed), failed[0].status, failed[0].text)
-	}
-	expectRecords(t, c.User, "app.hooks", webhooks)
 }
