@@ -7,6 +7,17 @@ import (
 
 //go:generate go test . -run TestAPIsPage -update
 
+// pageNotes is what the table cannot show. What each version added is Kafka's history, and stays in [API.Versions].
+const pageNotes = `
+## Notes
+
+- The APIs of the consumer protocol, share groups and streams groups are advertised only if [their feature](../operate/migration/features.md) is enabled.
+- DescribeQuorum, UnregisterBroker, AddRaftVoter and RemoveRaftVoter are advertised only with ` + "`process.roles`" + `.
+  AddRaftVoter ignores the directory id, and in RemoveRaftVoter a zero one matches any.
+- Version 0 of OffsetCommit and OffsetFetch keeps the offsets in ZooKeeper, for consumers of Kafka 0.8.
+- ListOffsets waits at most 20 seconds for tiered storage, whatever the request's timeout.
+`
+
 // Page returns docs/reference/apis.md.
 func Page() string {
 	var w strings.Builder
@@ -22,7 +33,7 @@ The last column lists the ACLs that are checked when an [authorizer](../operate/
 |---|---|---|---|
 `)
 	for _, a := range All() {
-		fmt.Fprintf(&w, "| %d | [%s](#%s) | %s | %s |\n", a.Key, a.Name, strings.ToLower(a.Name), versionRange(a), a.Access)
+		fmt.Fprintf(&w, "| %d | %s | %s | %s |\n", a.Key, a.Name, versionRange(a), a.Access)
 	}
 	var audited []string
 	for _, a := range All() {
@@ -31,12 +42,7 @@ The last column lists the ACLs that are checked when an [authorizer](../operate/
 		}
 	}
 	fmt.Fprintf(&w, "\nThe [audit log](../operate/security/audit.md) records the changes of %s.\n", strings.Join(audited, ", "))
-	for _, a := range All() {
-		fmt.Fprintf(&w, "\n## %s\n\n", a.Name)
-		for i, added := range a.Versions {
-			fmt.Fprintf(&w, "- v%d: %s\n", int(a.Min)+i, added)
-		}
-	}
+	w.WriteString(pageNotes)
 	return w.String()
 }
 
