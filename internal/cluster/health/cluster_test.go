@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,7 @@ type cluster struct {
 	mu struct {
 		sync.Mutex
 		losesLarge    func(link) bool
+		crashed       int32        // the broker whose port is closed, or 0
 		small, padded map[link]int // probes sent
 	}
 }
@@ -218,6 +220,9 @@ func (n *node) Dial(_ context.Context, address string) (net.Conn, error) {
 	if _, err := fmt.Sscanf(address, "broker:%d", &l.to); err != nil {
 		return nil, err
 	}
+	if n.c.hasCrashed(l.to) {
+		return nil, syscall.ECONNREFUSED
+	}
 	near, far := net.Pipe()
 	n.c.running.Go(func() { n.c.respond(far, l) })
 	return near, nil
@@ -261,6 +266,19 @@ func (c *cluster) loseLargePackets(on func(link) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.losesLarge = on
+}
+
+// crash closes a broker's port.
+func (c *cluster) crash(id int32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.crashed = id
+}
+
+func (c *cluster) hasCrashed(id int32) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.crashed == id
 }
 
 // takeProbes returns how many probes each link has carried since the last call.
