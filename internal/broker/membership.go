@@ -94,6 +94,9 @@ func (b *Broker) watch() {
 	b.running.Go(func() { b.member.SaveLineages(b.ctx) })
 	b.running.Go(func() { b.member.TrackMinISR(b.ctx) })
 	b.running.Go(func() { b.member.TrackKafkaPeers(b.ctx) })
+	if b.config.Load().Int("clients.topics.max.entries") > 0 {
+		b.running.Go(func() { b.member.TrackLeavingBrokers(b.ctx, b.replicas) })
+	}
 	hooks := membership.Hooks{
 		Event:      func(e zookeeper.Event) { b.controller.Event(e); b.health.Event(e) },
 		Expired:    b.controller.SessionExpired,

@@ -193,7 +193,8 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 
 	// A broker that loses its replica forgets the topic's clients, so those that stay must not vouch for that time.
 	if known && !slices.Equal(p.View().Replicas, v.Replicas) {
-		p.Hosted().restartWatch()
+		p.Hosted().suspendWatch()
+		m.table.changed.Wake()
 	}
 
 	p.unnamedID.Store(id.IsZero())

@@ -17,6 +17,10 @@ type usage struct {
 	removed   atomic.Bool
 	created   time.Time
 	watchFrom atomic.Int64 // a time.Duration after created
+
+	// changes counts those of the replicas. After the first settled of them, no former replica serves clients.
+	changes, settled atomic.Int64
+	leaving          atomic.Pointer[[]int32]
 }
 
 // releaser is what a Topic needs of the value in its Users.
@@ -35,10 +39,21 @@ func (t *Topic) Users() *atomic.Value { return &t.usage.users }
 // Removed reports whether the topic has left the table. A fetch session may still refer to it.
 func (t *Topic) Removed() bool { return t.usage.removed.Load() }
 
-// WatchedSince returns the last time at which this broker's partitions of the topic, or their replicas,
-// changed. Before that, a broker that no longer has a replica may have served clients.
+// WatchedSince returns the last time at which a broker that no longer has a replica may have served the
+// topic's clients. After a change of the replicas that is the present, until TopicChange.SetLeaving ends it.
 func (t *Topic) WatchedSince() time.Time {
+	if t.usage.settled.Load() != t.usage.changes.Load() {
+		return time.Now()
+	}
 	return t.usage.created.Add(time.Duration(t.usage.watchFrom.Load()))
+}
+
+// Leaving returns the brokers that are known to keep the watch from beginning.
+func (t *Topic) Leaving() []int32 {
+	if brokers := t.usage.leaving.Load(); brokers != nil {
+		return *brokers
+	}
+	return nil
 }
 
 // restartWatch must precede the change that it stands for. A reader that sees the change, and then
@@ -47,6 +62,43 @@ func (t *Topic) restartWatch() {
 	if t != nil {
 		t.usage.watchFrom.Store(int64(time.Since(t.usage.created)))
 	}
+}
+
+// suspendWatch is restartWatch for a change that may have left a former replica behind. The caller wakes
+// table.changed once the topic is in the table.
+func (t *Topic) suspendWatch() { t.usage.changes.Add(1) }
+
+// TopicChange is a topic whose watch is suspended.
+type TopicChange struct {
+	Topic   *Topic
+	changes int64
+}
+
+// TopicChanged is signaled when TopicChanges has a new one.
+func (m *Manager) TopicChanged() <-chan struct{} { return m.table.changed }
+
+// TopicChanges returns the topics that have come to this broker, or whose replicas have changed, and that a
+// former replica may still serve.
+func (m *Manager) TopicChanges() (changes []TopicChange) {
+	for t := range m.table.topics {
+		if n := t.usage.changes.Load(); n != t.usage.settled.Load() {
+			changes = append(changes, TopicChange{t, n})
+		}
+	}
+	return changes
+}
+
+// SetLeaving names the brokers that may still serve the topic, as found after TopicChanges has returned. If there are
+// none, the watch begins. One goroutine makes all calls.
+func (c TopicChange) SetLeaving(brokers []int32) {
+	u := &c.Topic.usage
+	if len(brokers) > 0 {
+		u.leaving.Store(&brokers)
+		return
+	}
+	u.leaving.Store(nil)
+	c.Topic.restartWatch()
+	u.settled.Store(c.changes)
 }
 
 // releaseUsers keeps the clients of a deleted topic from passing to a new one of its name.

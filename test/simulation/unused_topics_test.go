@@ -68,6 +68,72 @@ func TestNoUsedTopicIsCalledUnused(t *testing.T) {
 	}
 }
 
+// A leader that is cut off learns of no change, and goes on serving the clients that reach it.
+//
+//race:off has one actor
+func TestATopicIsUnknownWhileAFormerLeaderMayServeIt(t *testing.T) {
+	for name, change := range map[string]func(*usageRun, partition){
+		"removed replica": func(r *usageRun, p partition) { r.reassign(p, []int32{3, 4}) },
+		"reused name": func(r *usageRun, p partition) {
+			r.delete(p.Topic)
+			wait(r.ctx, 10*time.Second)
+			r.createOn(p.Topic, 1, []int32{3, 4})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := largeCluster{brokers: usageBrokers, roundTrip: 2 * time.Millisecond, configure: func(host, map[string]string) {}}
+			cluster.run(t, func(s site) error {
+				r := &usageRun{site: s, rng: newRandom(1), used: map[string]time.Time{}}
+				if err := r.cutOffLeaderDuring(change); err != nil {
+					return fmt.Errorf("%w\nsteps:\n%s", err, strings.Join(r.steps, "\n"))
+				}
+				return nil
+			})
+		})
+	}
+}
+
+func (r *usageRun) cutOffLeaderDuring(change func(*usageRun, partition)) error {
+	const topic, cut = "t0", 3 * time.Minute
+	r.createOn(topic, 1, []int32{2, 3, 4})
+	p, _ := r.somePartition(topic)
+	writer := r.w.newClient(r.ctx, "writer", r.rng.fork())
+	defer writer.close()
+	wait(r.ctx, time.Second)
+	r.writeAs(writer, topic)
+
+	r.down = r.w.machines[1]
+	r.isolateFor(r.down, cut)
+	healed := time.Now().Add(cut)
+	wait(r.ctx, 2*sessionTimeout)
+	change(r, p)
+
+	// A restart of the brokers that stay must not end the doubt.
+	for _, m := range r.w.machines[2:] {
+		r.w.shutDown(m)
+		r.w.startUp(m)
+		wait(r.ctx, 10*time.Second)
+	}
+
+	wait(r.ctx, time.Until(healed)-5*time.Second)
+	r.writeAs(writer, topic)
+	if age := time.Since(r.used[topic]); age > time.Second {
+		return fmt.Errorf("the last write that broker 2 took is %v old, want a new one", age)
+	}
+	if names, output, err := r.unusedTopics(20 * time.Second); len(names) > 0 || !strings.Contains(output, "broker 2 has not confirmed") {
+		return fmt.Errorf("during the cut, unused topics = %v, %v; want none, because of broker 2:\n%s", names, err, output)
+	}
+
+	wait(r.ctx, time.Minute)
+	if names, output, err := r.unusedTopics(70 * time.Second); err != nil || len(names) > 0 {
+		return fmt.Errorf("unused topics since before the last write = %v, %v; want none:\n%s", names, err, output)
+	}
+	if names, output, err := r.unusedTopics(20 * time.Second); !slices.Equal(names, []string{topic}) {
+		return fmt.Errorf("after the cut, unused topics = %v, %v; want %s:\n%s", names, err, topic, output)
+	}
+	return nil
+}
+
 func (r *usageRun) run() error {
 	for _, topic := range usageTopics {
 		r.create(topic)
@@ -114,9 +180,15 @@ func (r *usageRun) somePartition(topic string) (_ partition, exists bool) {
 }
 
 func (r *usageRun) create(name string) {
-	topic, first := newTopic(name, -1), r.someReplicas()
+	first := r.someReplicas()
+	r.createOn(name, int32(1+r.rng.IntN(2)), first)
+}
+
+// createOn creates a topic whose first partition has the given replicas.
+func (r *usageRun) createOn(name string, partitions int32, first []int32) {
+	topic := newTopic(name, -1)
 	topic.ReplicationFactor = -1
-	for p := range int32(1 + r.rng.IntN(2)) {
+	for p := range partitions {
 		var replicas []int32
 		for _, id := range first {
 			replicas = append(replicas, (id-1+p)%usageBrokers+1)
@@ -129,12 +201,15 @@ func (r *usageRun) create(name string) {
 	r.log("create %s with %d partitions, the first on %v", name, len(topic.ReplicaAssignment), first)
 }
 
-func (r *usageRun) recreate(topic string) {
+func (r *usageRun) delete(topic string) {
 	r.w.deleting.Store(topic, true)
 	request := &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 2000, TopicNames: []string{topic}}
 	call[*kmsg.DeleteTopicsResponse](r.client, r.w.tree.controller(), request)
 	r.log("delete %s", topic)
+}
 
+func (r *usageRun) recreate(topic string) {
+	r.delete(topic)
 	if r.w.tree.node(znode.TopicPath(topic)) == nil {
 		delete(r.used, topic)
 		r.create(topic)
@@ -229,7 +304,10 @@ func (r *usageRun) kill(string) {
 
 // isolate keeps a broker from the others and from ZooKeeper during the next steps. Clients still reach it.
 func (r *usageRun) isolate(string) {
-	m, d := pick(r.rng, r.w.machines...), r.rng.between(time.Second, 20*time.Second)
+	r.isolateFor(pick(r.rng, r.w.machines...), r.rng.between(time.Second, 20*time.Second))
+}
+
+func (r *usageRun) isolateFor(m *machine, d time.Duration) {
 	r.log("isolate %s for %v", m.name, brief(d))
 	for _, other := range r.w.hosts() {
 		if other != m.host && other != clientHost {

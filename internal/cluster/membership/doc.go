@@ -14,7 +14,7 @@
 // Startup calls [Connect], [Member.Identify], [Member.Survey] and, once the logs
 // are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
 // every ZooKeeper event and keeps the broker registered, and others run
-// [Member.DropDeletedTopics], [Member.ApplyMissedDeletions], [Member.TrackKafkaPeers],
+// [Member.DropDeletedTopics], [Member.ApplyMissedDeletions], [Member.TrackLeavingBrokers], [Member.TrackKafkaPeers],
 // [Member.TrackAbsentReplicas], [Member.SaveLineages], [Member.TrackGenerations] and [Member.TrackMinISR].
 // The locks of [LostLogs] and peerKinds are leaves and are never held over I/O.
 // Member.absentLock is a channel, held over ZooKeeper reads and the write of its file.

@@ -35,6 +35,7 @@ type TopicUse struct {
 
 	id      wire.UUID
 	brokers []int32 // those with a replica, which are asked
+	leaving []int32 // see table.HostedTopic
 }
 
 // OfTopic returns a topic's clients: first the writers, and among each the busiest. It gives each broker the
@@ -212,6 +213,7 @@ func (t *TopicUse) add(r table.HostedTopic) {
 	t.Compacted = t.Compacted || r.Compacted
 	t.DeadLetters = t.DeadLetters || r.DeadLetters
 	t.Uses = append(t.Uses, r.Uses...)
+	t.leaving = append(t.leaving, r.Leaving...)
 
 	// The metadata may show a removal before this broker has learned of it and restarted its watch.
 	// What the removed broker saw would then be in no report.

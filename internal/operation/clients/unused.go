@@ -89,7 +89,10 @@ func (t *TopicUse) doubts(d time.Duration) []string {
 	for _, m := range t.Missing {
 		reasons = append(reasons, fmt.Sprintf("broker %d: %s", m.Broker, m.Reason))
 	}
-	if t.WatchedMs != table.Never && t.WatchedMs < d.Milliseconds() {
+	for _, broker := range slices.Compact(slices.Sorted(slices.Values(t.leaving))) {
+		reasons = append(reasons, fmt.Sprintf("broker %d has not confirmed the removal of its replica, and may still serve it", broker))
+	}
+	if len(t.leaving) == 0 && t.WatchedMs != table.Never && t.WatchedMs < d.Milliseconds() {
 		reasons = append(reasons, "within that time it was created or copied here, its replicas changed, or one of its brokers restarted")
 	}
 	return reasons

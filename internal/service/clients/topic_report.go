@@ -42,6 +42,8 @@ type HostedTopic struct {
 	ID [16]byte `json:"id"`
 	// Replicas are the brokers that, as far as this one knows, share its partitions.
 	Replicas []int32 `json:"replicas"`
+	// Leaving are the brokers that have not confirmed the removal of a replica, and may still serve it.
+	Leaving []int32 `json:"leaving,omitempty"`
 }
 
 // TopicReport describes the use of a topic. It has ages in place of times, so that clocks need not agree.
@@ -110,7 +112,7 @@ func (t *Topics) report(name string, h Hosted, withClients bool, now time.Time) 
 	}
 
 	// The start of the watch is read last, so that it reflects any change that the rest has seen.
-	hosted := HostedTopic{TopicReport: r, ID: h.ID(), Replicas: h.Replicas()}
+	hosted := HostedTopic{TopicReport: r, ID: h.ID(), Replicas: h.Replicas(), Leaving: h.Leaving()}
 	hosted.WatchedMs = max(0, now.Sub(h.WatchedSince())).Milliseconds()
 	return hosted
 }

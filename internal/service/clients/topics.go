@@ -33,6 +33,7 @@ type Hosted interface {
 	Users() *atomic.Value
 	Removed() bool
 	WatchedSince() time.Time
+	Leaving() []int32
 	ID() wire.UUID
 	Replicas() []int32
 	Config() *config.Topic

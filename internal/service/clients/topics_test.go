@@ -20,6 +20,7 @@ type hostedTopic struct {
 
 func (h *hostedTopic) Users() *atomic.Value    { return &h.users }
 func (h *hostedTopic) Removed() bool           { return h.removed.Load() }
+func (h *hostedTopic) Leaving() []int32        { return nil }
 func (h *hostedTopic) WatchedSince() time.Time { return time.Time{} }
 func (h *hostedTopic) ID() wire.UUID           { return wire.UUID{} }
 func (h *hostedTopic) Replicas() []int32       { return nil }
