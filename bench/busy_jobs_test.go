@@ -104,6 +104,7 @@ func (b *busyRun) compaction() {
 // noJob shows what the producer sees without any background work.
 func (b *busyRun) noJob(partitions int) {
 	c := b.start(3)
+	b.warmUp(c, partitions, 0)
 	b.create(c, busyTopic, partitions)
 
 	b.measure(newSteadyWriter(c, busyTopic, partitions, 0), func() (string, bool) {

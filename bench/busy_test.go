@@ -40,7 +40,7 @@ func TestBusy(t *testing.T) {
 		{"rebuild", false, (*busyRun).rebuild},
 		{"replacement", true, (*busyRun).replacement},
 		{"compaction", true, (*busyRun).compaction},
-		{"none-12", false, func(b *busyRun) { b.noJob(12) }},
+		{"none-12", true, func(b *busyRun) { b.noJob(12) }},
 		{"backup-01", false, func(b *busyRun) { b.backup(1, true) }},
 		{"backup-12", false, func(b *busyRun) { b.backup(12, true) }},
 		{"backup-md5", false, func(b *busyRun) { b.backup(12, false) }},

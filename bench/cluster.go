@@ -18,6 +18,7 @@ import (
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -38,6 +39,9 @@ func spread(c *fixture.Cluster, topic string, partitions int) {
 	createPlaced(c, topic, partitions, func(p int32) []int32 { return []int32{p%3 + 1, (p+1)%3 + 1, (p+2)%3 + 1} })
 }
 
+// retryPause is how long createPlaced waits for a new controller before it asks again.
+const retryPause = 50 * time.Millisecond
+
 func createPlaced(c *fixture.Cluster, topic string, partitions int, place func(int32) []int32) {
 	c.T().Helper()
 	r := kmsg.NewPtrCreateTopicsRequest()
@@ -50,10 +54,17 @@ func createPlaced(c *fixture.Cluster, topic string, partitions int, place func(i
 	r.Topics, r.TimeoutMillis = append(r.Topics, want), 600_000
 	ctx, cancel := context.WithTimeout(context.Background(), 11*time.Minute)
 	defer cancel()
+
+	// By default the client doubles its pauses, and a failover would seem to end with one of them.
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.MetadataMinAge(retryPause),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retryPause }))
+	fixture.Check(c.T(), err)
+	defer client.Close()
+
 	code := wire.None
 	// A large failover outlasts the client's own retries.
 	real.Until(c.T(), 10*time.Minute, "a controller to create "+topic, func() bool {
-		response, err := r.RequestWith(ctx, c.SharedAdmin().Raw)
+		response, err := r.RequestWith(ctx, client)
 		if err != nil {
 			c.T().Fatal(err)
 		}
