@@ -128,7 +128,7 @@ func produceThroughRetention(ctx context.Context, s *system, producer perfProduc
 		return nil, err
 	}
 	defer closeInto(ctx, &err, t)
-	got, err := producer.run(ctx, t)
+	got, err := withMachineLoad(s.dir, func() (sample, error) { return producer.run(ctx, t) })
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func consumeBacklog(records int) round {
 			return nil, err
 		}
 		unix.Sync() // or Kafka's consumer would compete with the writeback
-		return runPerfConsumer(ctx, t, records)
+		return withMachineLoad(s.dir, func() (sample, error) { return runPerfConsumer(ctx, t, records) })
 	}
 }
 

@@ -11,7 +11,12 @@ import (
 // Left to the kernel, dirty pages accumulate until an fsync or its 30-second expiry
 // writes them in a burst, and under even load all logs reach that point together. So one
 // goroutine per log directory starts writeback as segments grow. It also reserves disk
-// space ahead of them. Appends only queue that work, and never wait for it.
+// space ahead of them.
+//
+// Appends only queue that work, but can still wait for it in the kernel. On ext4, fallocate
+// holds the inode's lock, which a write needs, while the allocator reads a block bitmap.
+// Behind a burst of fsyncs that read can take 100 ms. Without the reservation, a write waits
+// for the same allocation in the writeback instead.
 const (
 	// writebackStep is the mean growth between two writebacks of a segment.
 	writebackStep = 512 << 10
