@@ -126,7 +126,7 @@ func (r *results) fsyncRatios() string {
 	return table([][]string{
 		{"", allFsync, slowDisk},
 		toSystem("Produced records/s, against no fsync", "produce", rate, noFsync),
-		toSystem("Produced records/s, against Kafka without fsync", "produce", rate, kafka4),
+		toSystem("Produced records/s in these short rounds, against Kafka without fsync", "produce", rate, kafka4),
 		toFloor("Produced records/s, against the floor with an fsync for each batch", "disk-files"),
 		toFloor("Produced records/s, against the floor with an fsync for five batches", "disk-files-pipelined"),
 		toSystem("Transactions per second, against no fsync", "transactions", rate, noFsync),
