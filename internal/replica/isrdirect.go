@@ -115,6 +115,8 @@ func (d *directISR) run(ctx context.Context) {
 	}
 }
 
+// notifyController lists all changed partitions in one znode. About 18,000 of them exceed ZooKeeper's
+// default limit, and the controller then does not learn of them.
 func (d *directISR) notifyController(ctx context.Context) {
 	d.mu.Lock()
 	now, changed := d.m.o.Now(), d.mu.changed

@@ -13,6 +13,9 @@ import (
 // A replay of a damaged segment can leave a wrong producer id, epoch or sequence in the producer state, and from
 // there in the later snapshots. Only another replay up to the log end can correct that, which may read much. So a
 // repair first compares the new segment with what the log has derived from the old one (invariant 44).
+//
+// Without a snapshot to compare, or in a compacted segment, a corrupt timestamp of a producer's last batch goes
+// unnoticed. The replica then forgets that producer too early or too late, until its next batch.
 
 // mismatchedProducers returns the producers whose state the new segment contradicts. p is the state at that
 // segment's end. The caller holds maintenance.
@@ -46,7 +49,9 @@ func (r *rewrite) mismatchedProducers(p *producerstate.State) ([]int64, error) {
 }
 
 // lacksPurged reports whether this repair or an earlier one has left batches below the log start offset out of the
-// segment. A correction would then cost their producers their sequences and open transactions.
+// segment. A correction would then cost their producers their sequences and open transactions. A repair
+// leaves them out if the corrupt batch is among them, if the log is compacted, if the corrupt field makes the whole
+// span count as corrupt, or if the last batch before a truncation has a negative last offset delta.
 func (r *rewrite) lacksPurged() bool {
 	start := r.log.segments.Start()
 	return r.hole.First < start || (r.group[0].Base < start && !r.sparse && r.hasGaps())
