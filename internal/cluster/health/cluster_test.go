@@ -268,7 +268,7 @@ func (c *cluster) loseLargePackets(on func(link) bool) {
 	c.mu.losesLarge = on
 }
 
-// crash closes a broker's port.
+// crash closes a broker's port, and opens any other.
 func (c *cluster) crash(id int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -27,6 +27,26 @@ func TestACrashIsFoundWhenConnectionsFailAndNotAtTheNextTick(t *testing.T) {
 	}
 }
 
+func TestAPortThatReopensWithinTheEarlyProbesDelayMakesNoSuspect(t *testing.T) {
+	inCluster(t, 3, 2, func(c *cluster) {
+		c.advance(testTimeout + testInterval/10)
+		c.nodes[1].takeViews()
+
+		c.crash(3)
+		c.nodes[1].monitor.Recheck(3)
+		c.nodes[2].monitor.Recheck(3)
+		c.advance(testInterval/earlyDelaysPerTick - time.Millisecond)
+		c.crash(0)
+		c.advance(testTimeout)
+
+		for _, v := range c.nodes[1].takeViews() {
+			if v.Accuses(1, 3) || v.Accuses(2, 3) {
+				c.t.Errorf("view = %v, want no accusation", v)
+			}
+		}
+	})
+}
+
 func TestFailingConnectionsToAHealthyPeerAddTwoProbesATimeout(t *testing.T) {
 	inCluster(t, 3, 3, func(c *cluster) {
 		const timeouts, pause = 10, 10 * time.Millisecond

@@ -215,11 +215,15 @@ func closedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// failed reports a failure and increases the reconnect backoff.
-func (c *Conn) failed() {
+func (c *Conn) reportFailure() {
 	if c.o.Cluster.Failed != nil {
 		c.o.Cluster.Failed(c.o.Broker)
 	}
+}
+
+// failed reports a failure and increases the reconnect backoff.
+func (c *Conn) failed() {
+	c.reportFailure()
 	pause := pacing.Backoff(firstPause, c.o.MaxPause, c.failures)
 	c.failures++
 	c.notBefore = time.Now().Add(pause - rand.N(pause/4+1))

@@ -102,6 +102,9 @@ func (p *Pipeline) Receive(ctx context.Context, until time.Time) ([]byte, error)
 		frame, err = p.await(ctx, until)
 	}
 	if err != nil {
+		if !errors.Is(err, ErrNotYet) {
+			c.reportFailure()
+		}
 		return nil, err
 	}
 	p.progress = time.Now()

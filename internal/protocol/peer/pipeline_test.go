@@ -73,6 +73,23 @@ func TestPipelineDeliversResponsesInOrder(t *testing.T) {
 	})
 }
 
+func TestAPipelineReportsABrokenConnectionButNoInterruption(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, p, broker := pipelined(t)
+		failures := 0
+		conn.o.Cluster.Failed = func(int32) { failures++ }
+		p.Send(emptyBody)
+
+		if _, err := p.Receive(t.Context(), time.Now().Add(time.Second)); !errors.Is(err, ErrNotYet) || failures != 0 {
+			t.Errorf("before the response, error = %v and failures = %d; want ErrNotYet and 0", err, failures)
+		}
+		broker.Close()
+		if _, err := p.Receive(t.Context(), time.Now().Add(time.Second)); err == nil || failures != 1 {
+			t.Errorf("after the close, error = %v and failures = %d; want an error and 1", err, failures)
+		}
+	})
+}
+
 func TestPipelineFailures(t *testing.T) {
 	for name, c := range map[string]struct {
 		stream []byte
