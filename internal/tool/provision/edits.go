@@ -147,7 +147,7 @@ func (p *plan) putNewProperties(n node, e edits) {
 	name := filepath.Join(n.directory(), serverFile)
 	p.dir.put(name, []byte(e.apply(p.after.newServerProperties(n))))
 	if len(e.shared) > 0 {
-		const format = "%s has these settings as you edited them for the other nodes.\n" +
+		const format = "%s has these settings as the other nodes have them.\n" +
 			"Give its machine any file or directory that they name:\n  %s"
 		keys := slices.Sorted(maps.Keys(e.shared))
 		p.notes = append(p.notes, fmt.Sprintf(format, p.dir.join(name), strings.Join(keys, "\n  ")))
