@@ -94,7 +94,7 @@ func (b *Broker) watch() {
 	b.running.Go(func() { b.member.SaveLineages(b.ctx) })
 	b.running.Go(func() { b.member.TrackMinISR(b.ctx) })
 	b.running.Go(func() { b.member.TrackKafkaPeers(b.ctx) })
-	if b.config.Load().Int("clients.topics.max.entries") > 0 {
+	if b.watchesTopicUse() {
 		b.running.Go(func() { b.member.TrackLeavingBrokers(b.ctx, b.replicas) })
 	}
 	hooks := membership.Hooks{

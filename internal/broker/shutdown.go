@@ -85,6 +85,14 @@ func (b *Broker) controlledShutdown() {
 	}
 }
 
+// confirmRemovals lets a broker that has lost all its replicas say so before it goes for good. One that still has
+// replicas will return, and must not wait.
+func (b *Broker) confirmRemovals() {
+	if b.server != nil && b.watchesTopicUse() && len(b.replicas.Partitions()) == 0 && len(b.metadata.Cluster().Brokers) > 1 {
+		b.member.AwaitOwnRemovals(b.ctx)
+	}
+}
+
 // withoutZooKeeper is how long shutdown waits for the controller while this broker has
 // no connection to ZooKeeper.
 const withoutZooKeeper = 2 * time.Second

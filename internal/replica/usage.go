@@ -18,8 +18,8 @@ type usage struct {
 	created   time.Time
 	watchFrom atomic.Int64 // a time.Duration after created
 
-	// changes counts those of the replicas. After the first settled of them, no former replica serves clients.
-	changes, settled atomic.Int64
+	// changes counts those of the replicas, and leaving reflects the first checked of them.
+	changes, checked atomic.Int64
 	leaving          atomic.Pointer[[]int32]
 }
 
@@ -39,16 +39,18 @@ func (t *Topic) Users() *atomic.Value { return &t.usage.users }
 // Removed reports whether the topic has left the table. A fetch session may still refer to it.
 func (t *Topic) Removed() bool { return t.usage.removed.Load() }
 
-// WatchedSince returns the last time at which a broker that no longer has a replica may have served the
-// topic's clients. After a change of the replicas that is the present, until TopicChange.SetLeaving ends it.
+// WatchedSince returns the last time at which a broker that no longer has a replica, and is not among Leaving,
+// may have served the topic's clients. After a change of the replicas that is the present, until
+// TopicChange.SetLeaving is called.
 func (t *Topic) WatchedSince() time.Time {
-	if t.usage.settled.Load() != t.usage.changes.Load() {
+	if t.usage.checked.Load() != t.usage.changes.Load() {
 		return time.Now()
 	}
 	return t.usage.created.Add(time.Duration(t.usage.watchFrom.Load()))
 }
 
-// Leaving returns the brokers that are known to keep the watch from beginning.
+// Leaving returns the brokers that have lost a replica of the topic, and may still serve it. Call it before
+// WatchedSince.
 func (t *Topic) Leaving() []int32 {
 	if brokers := t.usage.leaving.Load(); brokers != nil {
 		return *brokers
@@ -68,7 +70,7 @@ func (t *Topic) restartWatch() {
 // table.changed once the topic is in the table.
 func (t *Topic) suspendWatch() { t.usage.changes.Add(1) }
 
-// TopicChange is a topic whose watch is suspended.
+// TopicChange is a topic that a former replica may still serve.
 type TopicChange struct {
 	Topic   *Topic
 	changes int64
@@ -81,24 +83,23 @@ func (m *Manager) TopicChanged() <-chan struct{} { return m.table.changed }
 // former replica may still serve.
 func (m *Manager) TopicChanges() (changes []TopicChange) {
 	for t := range m.table.topics {
-		if n := t.usage.changes.Load(); n != t.usage.settled.Load() {
+		if n := t.usage.changes.Load(); n != t.usage.checked.Load() || len(t.Leaving()) > 0 {
 			changes = append(changes, TopicChange{t, n})
 		}
 	}
 	return changes
 }
 
-// SetLeaving names the brokers that may still serve the topic, as found after TopicChanges has returned. If there are
-// none, the watch begins. One goroutine makes all calls.
+// SetLeaving names the brokers that may still serve the topic, as found after TopicChanges has returned.
+// One goroutine makes all calls.
 func (c TopicChange) SetLeaving(brokers []int32) {
 	u := &c.Topic.usage
-	if len(brokers) > 0 {
-		u.leaving.Store(&brokers)
+	if u.checked.Load() == c.changes && slices.Equal(brokers, c.Topic.Leaving()) {
 		return
 	}
-	u.leaving.Store(nil)
 	c.Topic.restartWatch()
-	u.settled.Store(c.changes)
+	u.leaving.Store(&brokers)
+	u.checked.Store(c.changes)
 }
 
 // releaseUsers keeps the clients of a deleted topic from passing to a new one of its name.

@@ -93,6 +93,29 @@ func TestATopicIsUnknownWhileAFormerLeaderMayServeIt(t *testing.T) {
 	}
 }
 
+//race:off has one actor
+func TestABrokerThatStopsRightAfterItsLastMoveLeavesNoDoubt(t *testing.T) {
+	cluster := largeCluster{brokers: usageBrokers, roundTrip: 2 * time.Millisecond, configure: func(host, map[string]string) {}}
+	cluster.run(t, func(s site) error {
+		r := &usageRun{site: s, rng: newRandom(1), down: s.w.machines[3]}
+		r.createOn("t0", 1, []int32{4, 2, 3})
+		wait(r.ctx, time.Second)
+
+		// The broker finds the record before the controller's metadata shows the removal, and so looks again later.
+		p, _ := r.somePartition("t0")
+		r.w.net.block(1, 4, 200*time.Millisecond)
+		r.reassign(p, []int32{2, 3})
+		wait(r.ctx, 500*time.Millisecond)
+		r.w.shutDown(r.down)
+
+		wait(r.ctx, time.Minute)
+		if names, output, err := r.unusedTopics(20 * time.Second); len(names) != 1 {
+			return fmt.Errorf("unused topics = %v, %v; want t0:\n%s", names, err, output)
+		}
+		return nil
+	})
+}
+
 func (r *usageRun) cutOffLeaderDuring(change func(*usageRun, partition)) error {
 	const topic, cut = "t0", 3 * time.Minute
 	r.createOn(topic, 1, []int32{2, 3, 4})
@@ -120,8 +143,9 @@ func (r *usageRun) cutOffLeaderDuring(change func(*usageRun, partition)) error {
 	if age := time.Since(r.used[topic]); age > time.Second {
 		return fmt.Errorf("the last write that broker 2 took is %v old, want a new one", age)
 	}
-	if names, output, err := r.unusedTopics(20 * time.Second); len(names) > 0 || !strings.Contains(output, "broker 2 has not confirmed") {
-		return fmt.Errorf("during the cut, unused topics = %v, %v; want none, because of broker 2:\n%s", names, err, output)
+	const onlyReason = `["broker 2 has not confirmed the removal of its replica, and may serve it unless it is turned off"]`
+	if names, output, err := r.unusedTopics(20 * time.Second); len(names) > 0 || !strings.Contains(output, onlyReason) {
+		return fmt.Errorf("during the cut, unused topics = %v, %v; want none, only because of broker 2:\n%s", names, err, output)
 	}
 
 	wait(r.ctx, time.Minute)

@@ -58,6 +58,19 @@ func awaitChange(ctx context.Context, topicChanged <-chan struct{}, awaited []*b
 	return true
 }
 
+// AwaitOwnRemovals waits briefly until [Member.ApplyMissedDeletions] has removed this broker's records. A broker
+// that is turned off right after its decommission would otherwise leave its former topics in doubt.
+func (m *Member) AwaitOwnRemovals(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*retryBackoff)
+	defer cancel()
+	for m.zk.Connected() {
+		records, _ := m.children(ctx, znode.DeletedReplicasPath(m.id)) // after an error, there are none to wait for
+		if len(records) == 0 || !pacing.Sleep(ctx, retryBackoff/10) {
+			return
+		}
+	}
+}
+
 // deletionRecords caches the znodes below znode.DeletedReplicas. TrackLeavingBrokers owns it.
 type deletionRecords struct {
 	zk       *zookeeper.Client

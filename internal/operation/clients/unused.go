@@ -90,9 +90,9 @@ func (t *TopicUse) doubts(d time.Duration) []string {
 		reasons = append(reasons, fmt.Sprintf("broker %d: %s", m.Broker, m.Reason))
 	}
 	for _, broker := range slices.Compact(slices.Sorted(slices.Values(t.leaving))) {
-		reasons = append(reasons, fmt.Sprintf("broker %d has not confirmed the removal of its replica, and may still serve it", broker))
+		reasons = append(reasons, fmt.Sprintf("broker %d has not confirmed the removal of its replica, and may serve it unless it is turned off", broker))
 	}
-	if len(t.leaving) == 0 && t.WatchedMs != table.Never && t.WatchedMs < d.Milliseconds() {
+	if t.WatchedMs != table.Never && t.WatchedMs < d.Milliseconds() {
 		reasons = append(reasons, "within that time it was created or copied here, its replicas changed, or one of its brokers restarted")
 	}
 	return reasons
