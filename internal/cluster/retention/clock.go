@@ -28,7 +28,8 @@ const (
 	// firstRoundTimeout ends the first round before those who wait for it give up.
 	firstRoundTimeout = 1500 * time.Millisecond
 	firstRoundPause   = 100 * time.Millisecond
-	// readingLifetime is how long a peer counts after its last response.
+	// readingLifetime is how long a peer counts after its last response. If most brokers stop and the clocks
+	// then step ahead, the cluster's time stays behind for that long, and nothing is deleted by time.
 	readingLifetime = time.Hour
 	warningInterval = 10 * time.Minute
 	// absentPeerWait is how long after startup a broker waits for peers that are all down.

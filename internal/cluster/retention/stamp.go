@@ -6,7 +6,8 @@ import (
 )
 
 // peerTimes is what the peers' valid clocks showed at one moment. It is immutable, so a stamp
-// takes no lock. It says nothing of this broker's clock, which may step at any time.
+// takes no lock. It says nothing of this broker's clock, which may step at any time. If all clocks step at once, as when
+// a laptop wakes, it is behind until the peers were asked again, so a new OAuth token may count as not yet valid.
 type peerTimes struct {
 	at time.Time // for its monotonic reading
 	// A majority of all clocks showed earliest or later, and a majority showed latest or earlier.

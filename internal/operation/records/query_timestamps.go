@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// These bound what a query spends on looking for skipped records without a timestamp.
+// These bound what a query spends on looking for skipped records without a timestamp. The last batch
+// that it fetches can still be large, and under a low quota that delays the client's next command.
 const (
 	maxTimestampProbes    = 16
 	timestampProbeBytes   = 32 << 10 // the batch that exceeds it is the last
