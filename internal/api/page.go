@@ -11,7 +11,7 @@ import (
 const pageNotes = `
 ## Notes
 
-- The APIs of the consumer protocol, share groups and streams groups are advertised only if [their feature](../operate/migration/features.md) is enabled.
+- The APIs of share groups and streams groups are advertised only if [their feature](../operate/migration/features.md) is enabled.
 - DescribeQuorum, UnregisterBroker, AddRaftVoter and RemoveRaftVoter are advertised only with ` + "`process.roles`" + `.
   AddRaftVoter ignores the directory id, and in RemoveRaftVoter a zero one matches any.
 - Version 0 of OffsetCommit and OffsetFetch keeps the offsets in ZooKeeper, for consumers of Kafka 0.8.
