@@ -143,7 +143,7 @@ func (r *usageRun) cutOffLeaderDuring(change func(*usageRun, partition)) error {
 	if age := time.Since(r.used[topic]); age > time.Second {
 		return fmt.Errorf("the last write that broker 2 took is %v old, want a new one", age)
 	}
-	const onlyReason = `["broker 2 has not confirmed the removal of its replica, and may serve it unless it is turned off"]`
+	const onlyReason = `["broker 2 has not confirmed the removal of its replica, and may have served it for as long as it ran"]`
 	if names, output, err := r.unusedTopics(20 * time.Second); len(names) > 0 || !strings.Contains(output, onlyReason) {
 		return fmt.Errorf("during the cut, unused topics = %v, %v; want none, only because of broker 2:\n%s", names, err, output)
 	}

@@ -90,7 +90,7 @@ func (t *TopicUse) doubts(d time.Duration) []string {
 		reasons = append(reasons, fmt.Sprintf("broker %d: %s", m.Broker, m.Reason))
 	}
 	for _, broker := range slices.Compact(slices.Sorted(slices.Values(t.leaving))) {
-		reasons = append(reasons, fmt.Sprintf("broker %d has not confirmed the removal of its replica, and may serve it unless it is turned off", broker))
+		reasons = append(reasons, fmt.Sprintf("broker %d has not confirmed the removal of its replica, and may have served it for as long as it ran", broker))
 	}
 	if t.WatchedMs != table.Never && t.WatchedMs < d.Milliseconds() {
 		reasons = append(reasons, "within that time it was created or copied here, its replicas changed, or one of its brokers restarted")
