@@ -123,12 +123,22 @@ func TestSubscribedAndMirroredTopicsAreInUse(t *testing.T) {
 		members = append(members, member)
 	}
 
-	c.CreateTopic("streams", 1)
+	// A running application needs its changelogs and repartition topics, even if it has no records for them.
+	for _, topic := range []string{"streams", "streams-changelog", "streams-repartition"} {
+		c.CreateTopic(topic, 1)
+	}
 	join := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	join.Group, join.MemberID, join.ProcessID, join.RebalanceTimeoutMillis = "streams", "member", new("process"), 60_000
 	join.ActiveTasks, join.StandbyTasks, join.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 	join.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
-		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"streams"}}},
+		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+			{SubtopologyID: "0", SourceTopics: []string{"streams"}, RepartitionSinkTopics: []string{"streams-repartition"}},
+			{
+				SubtopologyID:           "1",
+				RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "streams-repartition"}},
+				StateChangelogTopics:    []kmsg.TopicInfo{{Topic: "streams-changelog"}},
+			},
+		},
 	}
 	coordinator := c.Client().Broker(1)
 	c.Eventually(func() error {

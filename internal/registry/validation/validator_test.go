@@ -99,6 +99,7 @@ func codeOf(e *record.Error) wire.Code {
 // The tests run in bubbles, whose clock stands still, so that a busy machine reaches no deadline.
 func TestEachRecordGetsItsVerdict(t *testing.T) {
 	ids, payloads, plain := values(config.LevelID), values(config.LevelPayload), values(config.LevelJSON)
+	both := &config.SchemaRules{Key: config.TopicName, Value: config.TopicName, Level: config.LevelID}
 	by := func(s config.SubjectStrategy) *config.SchemaRules {
 		return &config.SchemaRules{Value: s, Level: config.LevelPayload}
 	}
@@ -122,6 +123,7 @@ func TestEachRecordGetsItsVerdict(t *testing.T) {
 		"another subject's id":          {"avro", ids, "", framed(3, ""), "id 3 is no version of avro-value"},
 		"a soft-deleted key":            {"avro", &config.SchemaRules{Key: config.TopicName, Level: config.LevelPayload}, "", framed(2, "\x02k"), ""},
 		"a wrong key":                   {"avro", &config.SchemaRules{Key: config.TopicName, Level: config.LevelID}, "", framed(1, ""), "The key has"},
+		"the key's id in the value":     {"avro", both, "", framed(2, "\x02k"), "id 2 is no version of avro-value"},
 		"an Avro value":                 {"avro", payloads, "", framed(1, "\x02"), ""},
 		"a truncated one":               {"avro", payloads, "", framed(1, ""), "field id: it ends"},
 		"an id in a header":             {"avro", payloads, framed(1, ""), "\x02", ""},

@@ -9,13 +9,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	batches "barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -140,6 +144,43 @@ func TestStoredConfigsTakeEffectOnlyOnceValidationIsTurnedOn(t *testing.T) {
 	must(t, os.WriteFile(file, []byte(c.Run("export")), 0o600))
 	other.Run("apply -f " + file)
 	other.Succeeds("configs describe --topic imported", validatesValues, "schema.validation.action=warn")
+}
+
+// Java's producer splits such a batch and sends it again, while its next one is already in flight.
+func TestANewProducersNextBatchDoesNotOvertakeOneThatIsTooLargeToValidate(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t, "schema.validation.enable=true")
+	c.CreateTopic("orders", 1, validatesValues, "schema.validation.level=payload")
+	c.Eventually(func() error {
+		if err := verdictOn(c.User, "orders", "text"); err != kerr.InvalidRecord {
+			return fmt.Errorf("a record without a schema: error = %v, want %v", err, kerr.InvalidRecord)
+		}
+		return nil
+	})
+
+	// A null value always passes, so only the size of the key matters.
+	for _, step := range []struct {
+		sequence int32
+		keyBytes int
+		want     wire.Code
+	}{
+		{0, 9 << 20, wire.MessageTooLarge},
+		{1, 1, wire.OutOfOrderSequenceNumber},
+		{0, 1, wire.None},
+		{1, 1, wire.None},
+	} {
+		builder := batches.NewBuilder(batches.BatchOptions{
+			LeaderEpoch: batches.NoLeaderEpoch, Codec: batches.Zstd, Producer: &batches.Producer{ID: 1000, Sequence: step.sequence},
+		})
+		builder.Append(time.Now().UnixMilli(), make([]byte, step.keyBytes), nil)
+		batch, err := builder.Build()
+		must(t, err)
+
+		response := raw.Ask[*kmsg.ProduceResponse](t, c.Bootstrap, raw.ProduceRequest(9, -1, "orders", 0, batch))
+		if got := wire.Code(response.Topics[0].Partitions[0].ErrorCode); got != step.want {
+			t.Fatalf("sequence %d with a key of %d bytes: error = %v, want %v", step.sequence, step.keyBytes, got, step.want)
+		}
+	}
 }
 
 func TestALinkAndARestoreCarryValidationOrSayWhatIsMissing(t *testing.T) {
