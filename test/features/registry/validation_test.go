@@ -13,6 +13,7 @@ import (
 
 	batches "barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/clients"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
@@ -146,6 +147,52 @@ func TestStoredConfigsTakeEffectOnlyOnceValidationIsTurnedOn(t *testing.T) {
 	other.Succeeds("configs describe --topic imported", validatesValues, "schema.validation.action=warn")
 }
 
+func TestWhyGivesNoFalseAllClearForATopicThatWarns(t *testing.T) {
+	t.Parallel()
+	c := fixture.Init(t, 1)
+	warns := []string{validatesValues, "schema.validation.action=warn"}
+
+	t.Run("a user may not read the topic's configs", func(t *testing.T) {
+		u := c.In(t)
+		const password = "correct-horse-battery"
+		file := filepath.Join(t.TempDir(), "password")
+		must(t, os.WriteFile(file, []byte(password), 0o600))
+		u.CreateTopic("orders", 1, warns...)
+		u.Run("users create watcher --password-file " + file)
+		u.Run("acls add --allow-principal User:watcher --operation describe,describeconfigs --cluster")
+		u.Run("acls add --allow-principal User:watcher --operation describe --topic orders")
+
+		u.Send(u.Client(kgo.ClientID("shop")), "orders", 0, "k=stray")
+		c.Login("watcher", password).In(t).Await("why --topic orders", "shop", "the value has no schema id")
+		fixture.Lacks(t, u.Run("clients --failing"), "was denied DescribeConfigs")
+	})
+
+	t.Run("a client fails on more topics than a broker keeps", func(t *testing.T) {
+		u := c.In(t)
+		gateway := u.Client(kgo.ClientID("gateway"))
+		for i := range clients.MaxFailures + 1 {
+			u.CreateTopic(fmt.Sprint("events", i), 1, warns...)
+			u.Send(gateway, fmt.Sprint("events", i), 0, "k=stray")
+		}
+		u.Succeeds("why --topic events0", "gateway", "perhaps on this one too")
+		fixture.Lacks(t, u.Succeeds("why --topic events1", "gateway", "the value has no schema id"), "perhaps")
+	})
+
+	t.Run("a batch is stored without a check", func(t *testing.T) {
+		u := c.In(t)
+		file := filepath.Join(t.TempDir(), "hook.json")
+		must(t, os.WriteFile(file, []byte(hookSchema), 0o600))
+		u.Run("schemas register hooks-value -f " + file)
+		u.CreateTopic("hooks", 1, warns...)
+		u.Run("configs set --broker-defaults schema.registry.guard.enable=false")
+		u.Await("topics delete "+wire.SchemasTopic+" --yes", "Deleted")
+		u.Await("status", "schemas-lost")
+
+		u.Send(u.Client(kgo.ClientID("unchecked")), "hooks", 0, "k=\x00\x00\x00\x00\x63")
+		u.Await("why --topic hooks", "unchecked", "stored without a check")
+	})
+}
+
 // Java's producer splits such a batch and sends it again, while its next one is already in flight.
 func TestANewProducersNextBatchDoesNotOvertakeOneThatIsTooLargeToValidate(t *testing.T) {
 	t.Parallel()
@@ -244,6 +291,7 @@ func TestABrokerOfTheLastReleaseWithoutValidationIsNamed(t *testing.T) {
 	c.Await("status", "schema-validation-off", "brokers [3] run Kafka or a release before 0.12.0")
 	c.Await("status", "topic alone asks for schema validation")
 	c.Via(c.Node(1)).Fails("configs set --topic orders schema.validation.level=payload", "Brokers [3] would store any record")
+	c.Via(c.Node(1)).Run("configs set --topic orders confluent.value.schema.validation=false")
 
 	for _, topic := range []string{"orders", "alone"} {
 		c.Via(c.Node(3)).Run("configs alter --topic " + topic + " --delete-config confluent.value.schema.validation")
