@@ -178,7 +178,12 @@ func runConsumerPerf(c *cli.Call) error {
 	defer leave(k)
 	source.props = maps.Clone(props)
 	source.props["group.id"] = group
-	err = measure(c, newSubscription(k, source), progress, join, start, most, time.Duration(wait)*time.Millisecond, time.Duration(interval)*time.Millisecond)
+	topics := newSubscription(k, source)
+	measuring, stop := context.WithCancel(c.Context)
+	defer stop()
+	topics.lookUpInBackground(measuring)
+
+	err = measure(c, topics, progress, join, start, most, time.Duration(wait)*time.Millisecond, time.Duration(interval)*time.Millisecond)
 	return cmp.Or(err, progress.finish(c, k))
 }
 

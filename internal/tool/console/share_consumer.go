@@ -204,6 +204,10 @@ func (o *shareConsumer) checkGroup(c *cli.Call, k *kgo.Client) error {
 func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 	out := bufio.NewWriterSize(c.RawOut(), 1<<16)
 	topic := newSubscription(k, &consoleConsumer{topic: c.Args.Text("topic"), props: o.props})
+	consuming, stop := context.WithCancel(c.Context)
+	defer stop()
+	topic.lookUpInBackground(consuming)
+
 	for last := time.Now(); o.count != o.most && c.Context.Err() == nil; {
 		poll, cancel := c.Context, context.CancelFunc(func() {})
 		if o.timeout >= 0 {

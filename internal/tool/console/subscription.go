@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -28,6 +30,7 @@ type subscription struct {
 	current  map[string]kadm.TopicID // of the topics being consumed
 	deleted  map[kadm.TopicID]bool   // a broker with stale metadata may still report these
 	assigned map[string]int          // partition counts of recreated topics that are read without a group
+	firstID  chan kadm.TopicID       // from the goroutine of lookUpInBackground, or nil
 }
 
 func newSubscription(k *kgo.Client, o *consoleConsumer) *subscription {
@@ -35,6 +38,28 @@ func newSubscription(k *kgo.Client, o *consoleConsumer) *subscription {
 		consoleConsumer: o, client: k, due: time.Now(),
 		current: map[string]kadm.TopicID{}, deleted: map[kadm.TopicID]bool{}, assigned: map[string]int{},
 	}
+}
+
+// lookUpInBackground replaces the first refresh of a named topic, which only learns its id. That request goes to
+// any broker, and one that hangs would hold up the records of the others. The goroutine ends with ctx.
+func (s *subscription) lookUpInBackground(ctx context.Context) {
+	if s.include {
+		return
+	}
+	s.due, s.firstID = time.Time{}, make(chan kadm.TopicID, 1)
+
+	go func() {
+		for {
+			response, err := s.describe(ctx)
+			if err == nil && len(response.Topics) == 1 && response.Topics[0].ErrorCode == 0 {
+				s.firstID <- response.Topics[0].TopicID
+				return
+			}
+			if !pacing.Sleep(ctx, missingInterval) {
+				return
+			}
+		}
+	}()
 }
 
 func (s *subscription) refreshWithin(d time.Duration) {
@@ -66,12 +91,22 @@ func (s *subscription) poll(ctx context.Context) kgo.Fetches {
 	return fetches
 }
 
-func (s *subscription) refresh(ctx context.Context) error {
+func (s *subscription) describe(ctx context.Context) (*kmsg.MetadataResponse, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	if !s.include {
 		request.Topics = []kmsg.MetadataRequestTopic{{Topic: &s.topic}}
 	}
-	response, err := request.RequestWith(ctx, s.client)
+	return request.RequestWith(ctx, s.client)
+}
+
+func (s *subscription) refresh(ctx context.Context) error {
+	select {
+	case id := <-s.firstID:
+		s.current[s.topic] = id
+	default:
+	}
+
+	response, err := s.describe(ctx)
 	if err != nil {
 		return err
 	}
