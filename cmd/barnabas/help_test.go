@@ -161,6 +161,7 @@ func TestHelpFindsATaskByAWord(t *testing.T) {
 		"topics":              "Usage: barnabas topics ACTION",
 		"topics delete":       "Usage: barnabas topics delete",
 		"consume xyzzy":       "Usage: barnabas consume",
+		"consume orders":      "Usage: barnabas consume",
 		"zookeeper export":    "Usage: barnabas zookeeper export",
 		"health":              "barnabas status",
 		"xyzzy":               overview,

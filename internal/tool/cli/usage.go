@@ -204,9 +204,14 @@ func (c *Command) missingAction(a *Args) error {
 		return Terse("%s has no action %q.%s", c.Name, word, question)
 	}
 
-	bad := &UsageError{Message: fmt.Sprintf("%s has no action %q: choose %s.", c.Name, word, JoinOr(words))}
+	bad := &UsageError{Message: fmt.Sprintf("%s has no action %q: choose %s.%s", c.Name, word, JoinOr(words), question)}
 	if !c.isScript { // the tasks have forms that a script lacks
 		bad.tasks = howto.SearchAbout(howto.MostInError, c.Name, word)
+
+		// Whoever types "acls clear" must not be told how to empty a topic.
+		bad.tasks = slices.DeleteFunc(bad.tasks, func(t howto.Task) bool {
+			return t.Deletes && !strings.HasPrefix(t.Command, "barnabas "+c.Name+" ")
+		})
 	}
 	bad.Examples = len(bad.tasks) == 0
 	return bad

@@ -15,6 +15,8 @@ type Task struct {
 	Words string
 	// Command is a line for a shell.
 	Command string
+	// Deletes is set if the command deletes something. The errors of other commands do not suggest it.
+	Deletes bool
 	// Page is the path of the manual's page from the top of the repository or of a release's tarball.
 	Page string
 	// InManual is set for the tasks of the manual's list, which need a page.

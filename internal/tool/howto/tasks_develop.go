@@ -48,10 +48,12 @@ var topicTasks = []Task{{
 	Words: "purge empty truncate clear flush wipe trim trim-prefix purge-queue erase drain clean discard delete-messages delete " +
 		"remove reset",
 	Command: "barnabas topics empty TOPIC -b HOST:PORT",
+	Deletes: true,
 }, {
 	Phrase:  "delete a topic",
 	Words:   "delete delete-topic remove drop destroy rm del delete-queue",
 	Command: "barnabas topics delete TOPIC -b HOST:PORT",
+	Deletes: true,
 }, {
 	Phrase:  "see who writes and reads a topic",
 	Words:   "who producer writer reader publisher consumer owner uses usage lineage dependency subscriber client",
@@ -175,6 +177,7 @@ var groupTasks = []Task{{
 	Phrase:  "delete a group",
 	Words:   "delete-group unsubscribe delete remove stale abandoned cleanup",
 	Command: "barnabas groups delete GROUP -b HOST:PORT",
+	Deletes: true,
 }, {
 	Phrase:  "find a transaction that hangs",
 	Words:   "hanging txn abort exactly-once eos read-committed uncommitted lso open fence zombie idempotent",

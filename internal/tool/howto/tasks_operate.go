@@ -32,6 +32,7 @@ var accessTasks = []Task{{
 	Words: "revoke offboard delete-user remove-user disable deactivate block ban deny kick lock-out disconnect kill close remove " +
 		"delete",
 	Command: "barnabas users delete NAME -b HOST:PORT",
+	Deletes: true,
 	Page:    "docs/operate/security/users.md#revoke-access",
 }, {
 	Phrase: "reset the admin's password",
@@ -147,6 +148,7 @@ var clusterTasks = []Task{{
 	Phrase:  "remove a node",
 	Words:   "remove-broker remove-node drain retire shrink scale-in scale-down evacuate downsize evict cordon broker node remove",
 	Command: "barnabas decommission BROKER -b HOST:PORT",
+	Deletes: true,
 	Page:    "docs/operate/scaling/README.md#remove-a-node", InManual: true,
 }, {
 	Phrase: "replace a node, or one that is lost",

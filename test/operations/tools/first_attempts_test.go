@@ -38,6 +38,8 @@ func TestCommandsDoWhatTheirFirstAttemptMeans(t *testing.T) {
 	c.Exits(1, "consume first --from-beginning --last 1", "does not go together")
 	c.Exits(1, "share-groups create lonely", "--topic is missing")
 	fixture.Lacks(t, c.Exits(1, "cluster logdirs", "barnabas topics list -l --sort size"), "barnabas cluster id")
+	fixture.Lacks(t, c.Exits(1, "acls clear", "choose list, add or remove"), "topics empty")
+	c.Exits(1, "users lists", "Did you mean list?")
 	c.Succeeds("consumer-groups validate-regex a.*", "is valid")
 	c.Exits(1, "consumer-groups --validate-regex a(", "is invalid")
 }
