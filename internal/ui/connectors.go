@@ -46,8 +46,10 @@ func getConnect(r *request) (any, error) {
 	found := !r.server.connect.IsEmpty() || r.server.options.Properties[connectors.TopicsProperty] != ""
 	var err error
 	if own := r.identity.connectors; !found {
+		// Each login sends this, so it must not take the turn of other people's records while a quota delays it.
+		fetch := r.fetcherIn(r.server.connectSearches)
 		err = own.busy.Do(r.ctx, func() (err error) {
-			found, err = own.tracker.FindsConnect(r.ctx, r.kafka, r.fetch)
+			found, err = own.tracker.FindsConnect(r.ctx, r.kafka, fetch)
 			return err
 		})
 	}
