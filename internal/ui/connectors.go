@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/internal/operation/connectors"
+	"barnabas/internal/operation/records"
 	"barnabas/internal/sys/semaphore"
 )
 
@@ -46,14 +47,24 @@ func getConnect(r *request) (any, error) {
 	found := !r.server.connect.IsEmpty() || r.server.options.Properties[connectors.TopicsProperty] != ""
 	var err error
 	if own := r.identity.connectors; !found {
-		// Each login sends this, so it must not take the turn of other people's records while a quota delays it.
-		fetch := r.fetcherIn(r.server.connectSearches)
 		err = own.busy.Do(r.ctx, func() (err error) {
-			found, err = own.tracker.FindsConnect(r.ctx, r.kafka, fetch)
+			found, err = own.tracker.FindsConnect(r.ctx, r.kafka, r.fetchUnlessBusy)
 			return err
 		})
 	}
 	return map[string]bool{"found": found}, err
+}
+
+var errSearchRunning = errors.New("another search for Connect is reading")
+
+// fetchUnlessBusy is the records.Fetcher of getConnect, which every login sends and the menu repeats. A quota can
+// delay a fetch for long, so it neither takes the turn of people's records nor waits among the maxRequests.
+func (r *request) fetchUnlessBusy(ctx context.Context, s records.Span, visit func(records.Record) bool) (next int64, err error) {
+	if !r.server.connectSearches.TryTake() {
+		return s.From, errSearchRunning
+	}
+	defer r.server.connectSearches.Release()
+	return records.Reader{Client: r.kafka, PastStable: true}.Fetch(ctx, s, visit)
 }
 
 func (r *request) listConnectors(ctx context.Context) (l connectors.Listing, err error) {

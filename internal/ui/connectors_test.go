@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A search that took that turn would hold up everybody's records for as long as a quota delays one person.
-func TestTheMenusSearchForConnectDoesNotTakeTheTurnOfRecords(t *testing.T) {
+// A search that waited would let one person's quota hold up everybody's pages.
+func TestTheMenusSearchForConnectWaitsForNoTurn(t *testing.T) {
 	c := barnabastest.Start(t, barnabastest.WithTopic("connect-status", 1))
 	s, k := serveCluster(t, c)
 	status := &kgo.Record{
@@ -19,9 +19,16 @@ func TestTheMenusSearchForConnectDoesNotTakeTheTurnOfRecords(t *testing.T) {
 	}
 	must(t, k.ProduceSync(t.Context(), status).FirstErr())
 
+	must(t, s.connectSearches.Do(t.Context(), func() error {
+		if get[map[string]bool](t, s, "connect")["found"] {
+			t.Error("found = true while another search is reading, want false")
+		}
+		return nil
+	}))
+
 	must(t, s.fetches.Do(t.Context(), func() error {
 		if !get[map[string]bool](t, s, "connect")["found"] {
-			t.Error("found = false while another request has the turn, want true")
+			t.Error("found = false while another request has the turn of records, want true")
 		}
 		return nil
 	}))

@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"barnabas/internal/operation/records"
-	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -95,18 +94,12 @@ func viewRecord(r records.Record, limit int) recordView {
 
 // fetch is a records.Fetcher that waits for its turn (invariant 4).
 func (r *request) fetch(ctx context.Context, s records.Span, visit func(records.Record) bool) (next int64, err error) {
-	return r.fetcherIn(r.server.fetches)(ctx, s, visit)
-}
-
-func (r *request) fetcherIn(turn semaphore.Semaphore) records.Fetcher {
-	return func(ctx context.Context, s records.Span, visit func(records.Record) bool) (next int64, err error) {
-		next = s.From
-		err = turn.Do(ctx, func() error {
-			next, err = records.Reader{Client: r.kafka, PastStable: true}.Fetch(ctx, s, visit)
-			return err
-		})
-		return next, err
-	}
+	next = s.From
+	err = r.server.fetches.Do(ctx, func() error {
+		next, err = records.Reader{Client: r.kafka, PastStable: true}.Fetch(ctx, s, visit)
+		return err
+	})
+	return next, err
 }
 
 // selectedPartitions describes the query's topic, narrowed to its partition if it names one.
