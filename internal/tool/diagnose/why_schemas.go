@@ -18,71 +18,69 @@ import (
 )
 
 // whyMisfits names the clients whose records have lately failed, waited for or skipped a topic's schema validation,
-// since librdkafka does not show the broker's reason. People change to reject once it names nobody, so it also
-// says what it may have missed. For a topic that does not validate, it returns nothing.
+// since librdkafka does not show the broker's reason. For another topic, or a user who may not read its configs,
+// it returns nothing.
 func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []string) {
-	// The list of clients needs no right on the topic's configs.
-	validates, isKnown := validatesSchemas(ctx, k, topic)
-	if isKnown && !validates {
+	if !validatesSchemas(ctx, k, topic) {
 		return nil
 	}
 
 	listing, err := clients.List(ctx, k, table.Selection{Failing: true}, cli.WhyTimeout)
-	for _, client := range listing.Clients {
-		sentences = append(sentences, misfitsOf(client, topic)...)
-	}
-	if !validates {
-		return sentences
-	}
-
-	switch {
-	case errors.Is(err, clients.ErrDenied):
+	if errors.Is(err, clients.ErrDenied) {
 		return []string{"The topic validates schemas. " + cli.ErrorText(err)}
-	case err != nil:
+	} else if err != nil {
 		return []string{"The clients that fail the topic's schema validation could not be listed: " + cli.ErrorText(err)}
 	}
+
+	// People change to reject once nobody is named, so what may be missing is said too. It comes last,
+	// because only the first sentences are printed.
+	var doubts []string
 	for _, m := range listing.Missing {
-		sentences = append(sentences, fmt.Sprintf("The clients of broker %d are missing here: %s.", m.Broker, m.Reason))
+		doubts = append(doubts, fmt.Sprintf("The clients of broker %d are missing here: %s.", m.Broker, m.Reason))
 	}
-	return sentences
+
+	for _, client := range listing.Clients {
+		named := len(sentences)
+		for _, f := range client.Failures {
+			if isOfValidation(f) && f.Resource == topic {
+				sentences = append(sentences, fmt.Sprintf("%s %s.", client.Name(), clients.Describe(f)))
+			}
+		}
+
+		if len(sentences) == named && mayHaveLostFailures(client) {
+			const format = "%s has failed on many topics, perhaps on this one too: a broker keeps only a client's last %d failures."
+			doubts = append(doubts, fmt.Sprintf(format, client.Name(), table.MaxFailures))
+		}
+	}
+	return append(sentences, doubts...)
 }
 
-// misfitsOf describes one client's failures at the topic's validation, or says that later ones may have replaced them.
-func misfitsOf(client clients.Client, topic string) (sentences []string) {
-	hasMetValidation := client.MisfitRecords > 0
-	for _, f := range client.Failures {
-		if f.Kind != table.Misfit && f.Kind != table.Deferred && f.Kind != table.Skipped {
-			continue
-		}
-		hasMetValidation = true
-		if f.Resource == topic {
-			sentences = append(sentences, fmt.Sprintf("%s %s.", client.Name(), clients.Describe(f)))
-		}
-	}
-
-	if len(sentences) == 0 && hasMetValidation && len(client.Failures) >= table.MaxFailures {
-		const format = "%s has failed on many topics, perhaps on this one too: a broker keeps only a client's last %d failures."
-		return []string{fmt.Sprintf(format, client.Name(), table.MaxFailures)}
-	}
-	return sentences
+func isOfValidation(f table.Failure) bool {
+	return f.Kind == table.Misfit || f.Kind == table.Deferred || f.Kind == table.Skipped
 }
 
-// validatesSchemas reads the topic's configs, unless they are hidden from the user. The broker would log that denial.
-func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (validates, isKnown bool) {
+// mayHaveLostFailures reports whether later failures of a client may have replaced one of validation.
+func mayHaveLostFailures(client clients.Client) bool {
+	hasMetValidation := client.MisfitRecords > 0 || slices.ContainsFunc(client.Failures, isOfValidation)
+	return hasMetValidation && len(client.Failures) >= table.MaxFailures
+}
+
+// validatesSchemas does not ask for configs that are hidden from the user, because the broker would log that denial.
+func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) bool {
 	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
 	defer cancel()
 
 	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
 	meta, err := request.RequestWith(ctx, k)
 	if err != nil || len(meta.Topics) != 1 {
-		return false, false
+		return false // why names the brokers that do not respond
 	}
 	if t := meta.Topics[0]; t.ErrorCode != 0 || !acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs) {
-		return false, false
+		return false
 	}
 
-	entries, err := configs.Describe(ctx, k, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
-	return slices.ContainsFunc(entries, turnsValidationOn), err == nil
+	entries, _ := configs.Describe(ctx, k, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
+	return slices.ContainsFunc(entries, turnsValidationOn)
 }
 
 func turnsValidationOn(entry kmsg.DescribeConfigsResponseResourceConfig) bool {

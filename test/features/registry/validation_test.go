@@ -152,19 +152,26 @@ func TestWhyGivesNoFalseAllClearForATopicThatWarns(t *testing.T) {
 	c := fixture.Init(t, 1)
 	warns := []string{validatesValues, "schema.validation.action=warn"}
 
-	t.Run("a user may not read the topic's configs", func(t *testing.T) {
+	t.Run("a user has few rights", func(t *testing.T) {
 		u := c.In(t)
 		const password = "correct-horse-battery"
 		file := filepath.Join(t.TempDir(), "password")
 		must(t, os.WriteFile(file, []byte(password), 0o600))
 		u.CreateTopic("orders", 1, warns...)
 		u.Run("users create watcher --password-file " + file)
-		u.Run("acls add --allow-principal User:watcher --operation describe,describeconfigs --cluster")
+		u.Run("acls add --allow-principal User:watcher --operation describe --cluster")
 		u.Run("acls add --allow-principal User:watcher --operation describe --topic orders")
 
 		u.Send(u.Client(kgo.ClientID("shop")), "orders", 0, "k=stray")
-		c.Login("watcher", password).In(t).Await("why --topic orders", "shop", "the value has no schema id")
+		watcher := c.Login("watcher", password).In(t)
+		watcher.Await("why --topic orders", "waits for nothing")
 		fixture.Lacks(t, u.Run("clients --failing"), "was denied DescribeConfigs")
+
+		// Whoever has turned validation on may read the topic's configs.
+		u.Run("acls add --allow-principal User:watcher --operation alterconfigs --topic orders")
+		watcher.Await("why --topic orders", "The topic validates schemas", "DescribeConfigs")
+		u.Run("acls add --allow-principal User:watcher --operation describeconfigs --cluster")
+		watcher.Await("why --topic orders", "shop", "the value has no schema id")
 	})
 
 	t.Run("a client fails on more topics than a broker keeps", func(t *testing.T) {
@@ -174,7 +181,11 @@ func TestWhyGivesNoFalseAllClearForATopicThatWarns(t *testing.T) {
 			u.CreateTopic(fmt.Sprint("events", i), 1, warns...)
 			u.Send(gateway, fmt.Sprint("events", i), 0, "k=stray")
 		}
-		u.Succeeds("why --topic events0", "gateway", "perhaps on this one too")
+		u.Send(u.Client(kgo.ClientID("quiet")), "events0", 0, "k=stray")
+		named, _, hasDoubt := strings.Cut(u.Run("why --topic events0"), "perhaps on this one too")
+		if !hasDoubt || !strings.Contains(named, "quiet") {
+			t.Errorf("why printed %q first, want the client quiet and then the doubt about gateway", named)
+		}
 		fixture.Lacks(t, u.Succeeds("why --topic events1", "gateway", "the value has no schema id"), "perhaps")
 	})
 
