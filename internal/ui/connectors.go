@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"barnabas/internal/operation/connectors"
-	"barnabas/internal/operation/records"
 	"barnabas/internal/sys/semaphore"
 )
 
@@ -43,28 +42,14 @@ func (o *Options) openConnect() (*connectors.API, error) {
 }
 
 // getConnect tells the menu whether to offer the connectors. It is apart from the session, which the page's frame waits for.
+// Every login sends it, so it reads no records: a quota could delay those, and other people's requests with them.
 func getConnect(r *request) (any, error) {
 	found := !r.server.connect.IsEmpty() || r.server.options.Properties[connectors.TopicsProperty] != ""
 	var err error
-	if own := r.identity.connectors; !found {
-		err = own.busy.Do(r.ctx, func() (err error) {
-			found, err = own.tracker.FindsConnect(r.ctx, r.kafka, r.fetchUnlessBusy)
-			return err
-		})
+	if !found {
+		found, err = connectors.SeesWorkerGroup(r.ctx, r.kafka)
 	}
 	return map[string]bool{"found": found}, err
-}
-
-var errSearchRunning = errors.New("another search for Connect is reading")
-
-// fetchUnlessBusy is the records.Fetcher of getConnect, which every login sends and the menu repeats. A quota can
-// delay a fetch for long, so it neither takes the turn of people's records nor waits among the maxRequests.
-func (r *request) fetchUnlessBusy(ctx context.Context, s records.Span, visit func(records.Record) bool) (next int64, err error) {
-	if !r.server.connectSearches.TryTake() {
-		return s.From, errSearchRunning
-	}
-	defer r.server.connectSearches.Release()
-	return records.Reader{Client: r.kafka, PastStable: true}.Fetch(ctx, s, visit)
 }
 
 func (r *request) listConnectors(ctx context.Context) (l connectors.Listing, err error) {

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A search that waited would let one person's quota hold up everybody's pages.
-func TestTheMenusSearchForConnectWaitsForNoTurn(t *testing.T) {
+// One person's quota would otherwise hold up everybody's pages, at a mere login.
+func TestTheMenusSearchForConnectReadsNoRecords(t *testing.T) {
 	c := barnabastest.Start(t, barnabastest.WithTopic("connect-status", 1))
 	s, k := serveCluster(t, c)
 	status := &kgo.Record{
@@ -19,16 +19,10 @@ func TestTheMenusSearchForConnectWaitsForNoTurn(t *testing.T) {
 	}
 	must(t, k.ProduceSync(t.Context(), status).FirstErr())
 
-	must(t, s.connectSearches.Do(t.Context(), func() error {
-		if get[map[string]bool](t, s, "connect")["found"] {
-			t.Error("found = true while another search is reading, want false")
-		}
-		return nil
-	}))
-
+	// A search that fetched would wait for this turn.
 	must(t, s.fetches.Do(t.Context(), func() error {
-		if !get[map[string]bool](t, s, "connect")["found"] {
-			t.Error("found = false while another request has the turn of records, want true")
+		if get[map[string]bool](t, s, "connect")["found"] {
+			t.Error("found = true without a group of workers, want false")
 		}
 		return nil
 	}))

@@ -16,7 +16,6 @@
 //     records outlive it. The exception is a single record that is being downloaded
 //     or sent again. Parsing a schema and encoding a record take the same turn.
 //     Beside that, maxBulkRequests may each hold a piece of a download, or one fetch of a replay.
-//     The menu's search for Connect has a turn of its own.
 //  5. Secrets in znodes are removed here, never in the browser.
 //  6. A session's requests use only its own identity, and ZooKeeper only if its user
 //     has Alter on the cluster. A broker accepted its credential within the last five

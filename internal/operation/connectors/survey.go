@@ -71,6 +71,12 @@ func takeSurvey(ctx context.Context, k *kgo.Client) (*survey, error) {
 	return s, ctx.Err()
 }
 
+// SeesWorkerGroup reports whether the caller may list a group of Connect's, with or without members.
+func SeesWorkerGroup(ctx context.Context, k *kgo.Client) (bool, error) {
+	s, err := takeSurvey(ctx, k)
+	return err == nil && len(s.workerGroups) > 0, err
+}
+
 func (s *survey) addGroups(broker int32, response *kmsg.ListGroupsResponse) {
 	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 		s.gaps = append(s.gaps, fmt.Sprintf("Broker %d cannot list its groups (%s).", broker, kerr.TypedErrorForCode(response.ErrorCode).Message))

@@ -57,20 +57,6 @@ func (t *Tracker) begin(ctx context.Context, k *kgo.Client) (*survey, error) {
 	return takeSurvey(ctx, k)
 }
 
-// FindsConnect reports whether the caller can see a group of workers, or read a status topic.
-func (t *Tracker) FindsConnect(ctx context.Context, k *kgo.Client, fetch records.Fetcher) (bool, error) {
-	s, err := t.begin(ctx, k)
-	if err != nil {
-		return false, err
-	}
-	if len(s.workerGroups) > 0 {
-		return true, nil
-	}
-
-	t.readTopics(ctx, s, fetch)
-	return len(t.statusTopics()) > 0, nil
-}
-
 // List returns the connectors. It fails only if no broker responds. fetch must read past open transactions.
 func (t *Tracker) List(ctx context.Context, k *kgo.Client, fetch records.Fetcher) (Listing, error) {
 	s, err := t.begin(ctx, k)
