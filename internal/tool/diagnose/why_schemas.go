@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/clients"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/security/acl"
@@ -21,7 +22,10 @@ import (
 // since librdkafka does not show the broker's reason. For another topic, or a user who may not read its configs,
 // it returns nothing.
 func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []string) {
-	if !validatesSchemas(ctx, k, topic) {
+	validates, err := validatesSchemas(ctx, k, topic)
+	if err != nil {
+		return []string{"Whether the topic validates schemas could not be read: " + cli.ErrorText(err)}
+	} else if !validates {
 		return nil
 	}
 
@@ -66,21 +70,27 @@ func mayHaveLostFailures(client clients.Client) bool {
 }
 
 // validatesSchemas does not ask for configs that are hidden from the user, because the broker would log that denial.
-func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) bool {
+func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
 	defer cancel()
 
-	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
-	meta, err := request.RequestWith(ctx, k)
-	if err != nil || len(meta.Topics) != 1 {
-		return false // why names the brokers that do not respond
-	}
-	if t := meta.Topics[0]; t.ErrorCode != 0 || !acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs) {
-		return false
+	broker, response, err := operation.FindResponder(ctx, k, func() kmsg.Request {
+		return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
+	})
+	if err != nil {
+		return false, err
 	}
 
-	entries, _ := configs.Describe(ctx, k, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
-	return slices.ContainsFunc(entries, turnsValidationOn)
+	// Brokers that report no rights are too old to validate.
+	showsConfigs := func(t kmsg.MetadataResponseTopic) bool {
+		return t.ErrorCode == 0 && acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
+	}
+	if !slices.ContainsFunc(response.(*kmsg.MetadataResponse).Topics, showsConfigs) {
+		return false, nil
+	}
+
+	entries, err := configs.Describe(ctx, broker, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
+	return slices.ContainsFunc(entries, turnsValidationOn), err
 }
 
 func turnsValidationOn(entry kmsg.DescribeConfigsResponseResourceConfig) bool {
