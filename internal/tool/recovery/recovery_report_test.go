@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestShareGroupsThatCannotBeReadAreNotLeftOut(t *testing.T) {
+func TestShareGroupsThatCannotBeReadAreNeitherNamedNorLeftOut(t *testing.T) {
 	c := barnabastest.Start(t, barnabastest.WithTopic("jobs", 1), barnabastest.WithProperty("group.coordinator.rebalance.protocols", "classic,share"),
 		barnabastest.WithProperty("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
 		barnabastest.WithProperty("allow.everyone.if.no.acl.found", "true"))
@@ -41,15 +41,15 @@ func TestShareGroupsThatCannotBeReadAreNotLeftOut(t *testing.T) {
 		t.Errorf("share groups of another topic = %q, want none", got)
 	}
 
-	for failing, want := range map[kmsg.Key]string{kmsg.ListGroups: unreadShareGroups, kmsg.DescribeShareGroupOffsets: "workers"} {
+	for _, failing := range []kmsg.Key{kmsg.ListGroups, kmsg.DescribeShareGroupOffsets} {
 		k := connect(kgo.RequestRetries(0), raw.Intercept(func(key kmsg.Key, _ []byte) error {
 			if key == failing {
 				return errors.New("the broker is gone")
 			}
 			return nil
 		}))
-		if got := shareGroupsOf(k, "other"); !slices.Equal(got, []string{want}) {
-			t.Errorf("share groups without %s = %q, want only %q", failing.Name(), got, want)
+		if got := shareGroupsOf(k, "other"); !slices.Equal(got, []string{unreadShareGroups}) {
+			t.Errorf("share groups without %s = %q, want only %q", failing.Name(), got, unreadShareGroups)
 		}
 	}
 
