@@ -47,7 +47,7 @@ func getConnect(r *request) (any, error) {
 	found := !r.server.connect.IsEmpty() || r.server.options.Properties[connectors.TopicsProperty] != ""
 	var err error
 	if !found {
-		found, err = connectors.SeesWorkerGroup(r.ctx, r.kafka)
+		found, err = connectors.SeesConnect(r.ctx, r.kafka)
 	}
 	return map[string]bool{"found": found}, err
 }

@@ -38,8 +38,7 @@ func (t *Tracker) findTopics(s *survey) (logs []*statusLog) {
 		name := *m.Topic
 		isNamed := slices.Contains(t.named, name)
 		isLikely := len(t.named) == 0 && strings.Contains(strings.ToLower(name), "status")
-		isDenied := m.AuthorizedOperations >= 0 && !acl.Operations(m.AuthorizedOperations).Has(acl.Read)
-		if isDenied || !isNamed && !isLikely {
+		if isUnreadable(m) || !isNamed && !isLikely {
 			continue
 		}
 
@@ -59,6 +58,11 @@ func (t *Tracker) findTopics(s *survey) (logs []*statusLog) {
 		}
 	}
 	return logs
+}
+
+// isUnreadable reports whether the broker has said that the caller lacks Read on a topic.
+func isUnreadable(m kmsg.MetadataResponseTopic) bool {
+	return m.AuthorizedOperations >= 0 && !acl.Operations(m.AuthorizedOperations).Has(acl.Read)
 }
 
 // readTopics reads the records that are new. Without any, it costs one request to each leader.

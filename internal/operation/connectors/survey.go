@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
@@ -71,10 +73,20 @@ func takeSurvey(ctx context.Context, k *kgo.Client) (*survey, error) {
 	return s, ctx.Err()
 }
 
-// SeesWorkerGroup reports whether the caller may list a group of Connect's, with or without members.
-func SeesWorkerGroup(ctx context.Context, k *kgo.Client) (bool, error) {
+// SeesConnect reports whether the caller sees a group of workers, or may read a topic that is named like their
+// status topic. It reads no records. The group alone would not do: it expires within minutes of the last worker.
+func SeesConnect(ctx context.Context, k *kgo.Client) (bool, error) {
 	s, err := takeSurvey(ctx, k)
-	return err == nil && len(s.workerGroups) > 0, err
+	if err != nil {
+		return false, err
+	}
+
+	isStatusTopic := func(m kmsg.MetadataResponseTopic) bool {
+		name := strings.ToLower(*m.Topic)
+		words := strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) })
+		return slices.Contains(words, "connect") && strings.Contains(name, "status") && !isUnreadable(m)
+	}
+	return len(s.workerGroups) > 0 || slices.ContainsFunc(s.topics, isStatusTopic), nil
 }
 
 func (s *survey) addGroups(broker int32, response *kmsg.ListGroupsResponse) {
