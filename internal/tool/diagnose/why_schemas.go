@@ -71,9 +71,6 @@ func mayHaveLostFailures(client clients.Client) bool {
 
 // validatesSchemas does not ask for configs that are hidden from the user, because the broker would log that denial.
 func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
-	defer cancel()
-
 	broker, response, err := operation.FindResponder(ctx, k, func() kmsg.Request {
 		return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
 	})
@@ -89,7 +86,9 @@ func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (bool, e
 		return false, nil
 	}
 
-	entries, err := configs.Describe(ctx, broker, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
+	entries, err := operation.ReadOnce(ctx, broker, func(r kmsg.Requestor) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
+		return configs.Describe(ctx, r, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
+	})
 	return slices.ContainsFunc(entries, turnsValidationOn), err
 }
 
