@@ -22,10 +22,7 @@ import (
 // since librdkafka does not show the broker's reason. For another topic, or a user who may not read its configs,
 // it returns nothing.
 func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []string) {
-	validates, err := validatesSchemas(ctx, k, topic)
-	if err != nil {
-		return []string{"Whether the topic validates schemas could not be read: " + cli.ErrorText(err)}
-	} else if !validates {
+	if !validatesSchemas(ctx, k, topic) {
 		return nil
 	}
 
@@ -70,12 +67,16 @@ func mayHaveLostFailures(client clients.Client) bool {
 }
 
 // validatesSchemas does not ask for configs that are hidden from the user, because the broker would log that denial.
-func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (bool, error) {
+// It reports no error: configs cannot be read without ZooKeeper, and most topics have nothing to do with validation.
+func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) bool {
+	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
+	defer cancel()
+
 	broker, response, err := operation.FindResponder(ctx, k, func() kmsg.Request {
 		return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
 	})
 	if err != nil {
-		return false, err
+		return false
 	}
 
 	// Brokers that report no rights are too old to validate.
@@ -83,13 +84,11 @@ func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (bool, e
 		return t.ErrorCode == 0 && acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
 	}
 	if !slices.ContainsFunc(response.(*kmsg.MetadataResponse).Topics, showsConfigs) {
-		return false, nil
+		return false
 	}
 
-	entries, err := operation.ReadOnce(ctx, broker, func(r kmsg.Requestor) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
-		return configs.Describe(ctx, r, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
-	})
-	return slices.ContainsFunc(entries, turnsValidationOn), err
+	entries, _ := configs.Describe(ctx, broker, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
+	return slices.ContainsFunc(entries, turnsValidationOn)
 }
 
 func turnsValidationOn(entry kmsg.DescribeConfigsResponseResourceConfig) bool {
