@@ -106,6 +106,8 @@ func TestMembersShareARecordStream(t *testing.T) {
 func shareStream(t *testing.T, addr, name string, start startMember) {
 	const partitions = 6
 	topic, group := raw.NewTopic(t, addr, partitions), "group-"+name
+	raw.Coordinated(t, addr, group) // kafka-go gives up if the offsets topic is slow to appear
+
 	var outputs []func() string
 	members := make([]member, 3)
 	records := 0
