@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service/creation"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -52,7 +52,7 @@ func (b *Broker) createStreamsTopics(ctx context.Context, q *Request, result *gr
 	}
 
 	if len(denied) > 0 {
-		result.ExplainMissing("Unauthorized to CREATE on topics " + firstFew(denied) + ".")
+		result.ExplainMissing("Unauthorized to CREATE on topics " + prose.First(denied, 3) + ".")
 	}
 	if len(in.Topics) == 0 {
 		return
@@ -73,7 +73,7 @@ func (b *Broker) createStreamsTopics(ctx context.Context, q *Request, result *gr
 		}
 	}
 	if len(failures) > 0 {
-		result.ExplainMissing("Creation failed: " + firstFew(failures) + ".")
+		result.ExplainMissing("Creation failed: " + prose.First(failures, 3) + ".")
 	}
 
 	b.auditStreamsTopics(q, in, out)
@@ -106,12 +106,4 @@ func (b *Broker) auditStreamsTopics(q *Request, in *kmsg.CreateTopicsRequest, ou
 	t := &trail{log: b.Audit, actor: q.actor(), action: "CreateTopics"}
 	auditCreateTopics(t, in, out)
 	t.record()
-}
-
-func firstFew(items []string) string {
-	const shown = 3
-	if len(items) <= shown {
-		return strings.Join(items, ",")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], ","), len(items)-shown)
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"barnabas/internal/bucket"
@@ -15,6 +14,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -208,14 +208,11 @@ func (r *restorer) describeGaps(ctx context.Context, link string) (problems []st
 			text := fmt.Sprintf("%s lacks offsets %d to %d, whose object %s", path.Base(at), g.First, g.End-1, cause)
 
 			var open []string
-			for _, t := range g.Aborted[:min(len(g.Aborted), mostTransactions)] {
+			for _, t := range g.Aborted {
 				open = append(open, fmt.Sprintf("producer %d from offset %d", t.ProducerID, t.FirstOffset))
 			}
-			if more := len(g.Aborted) - len(open); more > 0 {
-				open = append(open, fmt.Sprint(more, " more"))
-			}
 			if len(open) > 0 {
-				text += "; the transactions that were open there are aborted: " + strings.Join(open, ", ")
+				text += "; the transactions that were open there are aborted: " + prose.First(open, mostTransactions)
 			}
 			problems = append(problems, text)
 		}

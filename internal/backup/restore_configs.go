@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/config"
 	mirrorplan "barnabas/internal/mirror/plan"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/zk/znode"
 )
 
@@ -53,10 +54,7 @@ func (r *restorer) planTiering(ctx context.Context, plan *znode.Restore, s *snap
 	if err == nil {
 		return
 	}
-	topics := slices.Min(names)
-	if len(names) > 1 {
-		topics += fmt.Sprintf(" and %d more", len(names)-1)
-	}
+	topics := prose.AndMore(slices.Min(names), len(names)-1)
 	cause := strings.TrimSuffix(err.Error(), ".") // the command ends each warning with one
 	plan.Warnings = append(plan.Warnings,
 		fmt.Sprintf("local disks must hold all records of the tiered topics (%s), because they cannot be tiered now: %s", topics, cause))

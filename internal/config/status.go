@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/internal/java/properties"
+	"barnabas/internal/sys/spelling"
 )
 
 // Status is what the broker does with a property that is set.
@@ -199,7 +200,7 @@ func suggestion(key string) string {
 		if max(len(key)-len(d.Name), len(d.Name)-len(key)) >= distance {
 			continue
 		}
-		if n := EditDistance(key, d.Name); n < distance {
+		if n := spelling.Distance(key, d.Name); n < distance {
 			best, distance = d.Name, n
 		}
 	}
@@ -213,28 +214,7 @@ func suggestion(key string) string {
 // zookeeper.connect. A prefix such as "//" disables a line on purpose.
 func resemblesConnect(key string) bool {
 	key = strings.ToLower(key)
-	return strings.HasPrefix(key, "z") && len(key) <= len("zookeeper.connection") && EditDistance(key, "zookeeper.connect") <= 3
-}
-
-// EditDistance counts the insertions, deletions and replacements of bytes
-// between two keys.
-func EditDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
-			}
-			diagonal, row[j+1] = row[j+1], min(row[j+1]+1, row[j]+1, diagonal+cost)
-		}
-	}
-	return row[len(b)]
+	return strings.HasPrefix(key, "z") && len(key) <= len("zookeeper.connection") && spelling.Distance(key, "zookeeper.connect") <= 3
 }
 
 // UnknownProperty begins the warning about a key that is no property.

@@ -3,13 +3,13 @@ package registry
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 
 	"barnabas/internal/backup"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry/catalog"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/zk/znode"
 )
 
@@ -53,7 +53,7 @@ func (t *Topic) Restore(ctx context.Context, q backup.SchemaRequest) (backup.Sch
 	result := response.(catalog.Restored)
 	if len(result.Conflicts) > 0 && !q.IgnoreConflicts {
 		return backup.SchemaReport{}, fmt.Errorf("nothing was restored, because schema ids conflict:\n  %s\n%s",
-			some(result.Conflicts, mostLines, "\n  "), conflictAdvice(result))
+			prose.Join(result.Conflicts, mostLines, "\n  "), conflictAdvice(result))
 	}
 	report := reportOf(result)
 	if q.Topic == "" {
@@ -65,7 +65,7 @@ func (t *Topic) Restore(ctx context.Context, q backup.SchemaRequest) (backup.Sch
 // conflictAdvice says whether it is safe to go on.
 func conflictAdvice(result catalog.Restored) string {
 	if len(result.Affected) > 0 {
-		return "Records that were written with " + some(result.Affected, mostLines, ", ") + " would be decoded with " +
+		return "Records that were written with " + prose.First(result.Affected, mostLines) + " would be decoded with " +
 			"the wrong schema. Restore into another cluster, or accept that with --ignore-schema-conflicts"
 	}
 	return "These ids are not those of the subjects that are named after the topic. If its records use no other " +
@@ -130,29 +130,21 @@ func conflictWarnings(conflicts []string) []string {
 	if len(conflicts) == 0 {
 		return nil
 	}
-	return []string{"records that carry these ids are decoded with the wrong schema: " + some(conflicts, mostLines, "; ")}
+	return []string{"records that carry these ids are decoded with the wrong schema: " + prose.Join(conflicts, mostLines, "; ")}
 }
 
 func reportOf(result catalog.Restored) backup.SchemaReport {
 	report := backup.SchemaReport{Warnings: conflictWarnings(result.Conflicts)}
 	if len(result.Subjects) > 0 {
-		report.Notes = append(report.Notes, "Restored subjects: "+some(result.Subjects, mostSubjects, ", "))
+		report.Notes = append(report.Notes, "Restored subjects: "+prose.First(result.Subjects, mostSubjects))
 	}
 	if len(result.LeftBehind) > 0 {
 		report.Notes = append(report.Notes,
-			"Subjects left behind: "+some(result.LeftBehind, mostSubjects, ", "),
+			"Subjects left behind: "+prose.First(result.LeftBehind, mostSubjects),
 			"If the records use one of those, restore --topic "+wire.SchemasTopic+" adds all subjects of the backup")
 	}
 	if len(result.Warnings) > 0 {
-		report.Warnings = append(report.Warnings, some(result.Warnings, mostLines, "; "))
+		report.Warnings = append(report.Warnings, prose.Join(result.Warnings, mostLines, "; "))
 	}
 	return report
-}
-
-func some(list []string, most int, separator string) string {
-	text := strings.Join(list[:min(len(list), most)], separator)
-	if len(list) > most {
-		text += fmt.Sprintf("%sand %d more", separator, len(list)-most)
-	}
-	return text
 }

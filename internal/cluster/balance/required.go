@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"barnabas/internal/sys/prose"
 )
 
 // moveRequired takes a topic's replicas off leaving brokers and failed directories, and
@@ -126,7 +128,7 @@ func (s *state) whyTooFew(p *part, want int) string {
 }
 
 func (s *state) whyNoSpace(p *part) string {
-	reason := fmt.Sprintf("no other broker has disk space for its %s", FormatBytes(p.Size))
+	reason := fmt.Sprintf("no other broker has disk space for its %s", prose.Bytes(p.Size))
 	if limit := s.ceiling(p); limit < lastResort {
 		reason += fmt.Sprintf(": automatic moves stop at balance.disk.limit.percent=%d", limit)
 	}
@@ -223,16 +225,4 @@ func (s *state) bestOf(p *part, allowed func(node int) bool) int {
 		}
 	}
 	return best
-}
-
-// FormatBytes prints a size with a binary unit.
-func FormatBytes(n int64) string {
-	value, unit := float64(n), 0
-	for ; value >= 1024 && unit < 5; unit++ {
-		value /= 1024
-	}
-	if unit == 0 {
-		return fmt.Sprintf("%d B", n)
-	}
-	return fmt.Sprintf("%.1f %ciB", value, " KMGTP"[unit])
 }

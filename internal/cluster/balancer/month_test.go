@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 	"barnabas/test/support/testseed"
 )
 
@@ -198,7 +199,7 @@ func TestASteadyMonthMovesLittle(t *testing.T) {
 	}
 
 	percent := 100 * float64(m.copied) / float64(m.written)
-	t.Logf("copied %.2f%% of the %s written", percent, balance.FormatBytes(m.written))
+	t.Logf("copied %.2f%% of the %s written", percent, prose.Bytes(m.written))
 	if percent >= 1 {
 		t.Errorf("copied = %.2f%% of the bytes written, want under 1%%", percent)
 	}

@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 )
 
 // operations are what an operator does in a month. Each checks its result against the world, and
@@ -67,7 +68,7 @@ func (m *month) runRebalance() error {
 	copied := m.copied - before
 	m.t.Logf("a rebalance copied %.2f times its plan", float64(copied)/float64(max(planned, 1)))
 	if copied > planned*3/2 {
-		m.t.Fatalf("copied = %s, want at most 1.5 times the plan's %s", balance.FormatBytes(copied), balance.FormatBytes(planned))
+		m.t.Fatalf("copied = %s, want at most 1.5 times the plan's %s", prose.Bytes(copied), prose.Bytes(planned))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/zk/znode"
 )
 
@@ -89,10 +90,7 @@ func describe(entries []znode.Loss) string {
 	if len(entries) == 1 {
 		return fmt.Sprintf("partition %s-%d may have lost acknowledged records: %s", first.Topic, first.Partition, details)
 	}
-	partitions := fmt.Sprint(listed)
-	if more := len(entries) - len(listed); more > 0 {
-		partitions += fmt.Sprintf(" and %d more", more)
-	}
+	partitions := prose.AndMore(fmt.Sprint(listed), len(entries)-len(listed))
 	return fmt.Sprintf("partitions %s of %s may have lost acknowledged records; partition %d: %s",
 		partitions, first.Topic, first.Partition, details)
 }

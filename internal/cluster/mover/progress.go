@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/balance"
+	"barnabas/internal/sys/prose"
 )
 
 const (
@@ -42,7 +43,7 @@ func (p *Progress) wait(format string, args ...any) {
 }
 
 func (p Progress) String() string {
-	s := fmt.Sprintf("%d of %d moves finished, %d in flight, %s of %s copied", p.Finished, p.Moves, p.Moving, balance.FormatBytes(p.Copied), balance.FormatBytes(p.Bytes))
+	s := fmt.Sprintf("%d of %d moves finished, %d in flight, %s of %s copied", p.Finished, p.Moves, p.Moving, prose.Bytes(p.Copied), prose.Bytes(p.Bytes))
 	if p.SecondsLeft > 0 {
 		s += fmt.Sprintf(", about %v left", time.Duration(p.SecondsLeft)*time.Second)
 	}

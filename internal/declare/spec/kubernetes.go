@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/config"
+	"barnabas/internal/sys/spelling"
 )
 
 const strimziGroup = "kafka.strimzi.io/"
@@ -44,7 +44,7 @@ func (l *loader) readKubernetes(o *object) {
 
 // isForeign reports whether a document is for another program, and not a misspelling of one that Load reads.
 func isForeign(apiVersion, kind string) bool {
-	resembles := func(ours string) bool { return config.EditDistance(strings.ToLower(kind), ours) <= 2 }
+	resembles := func(ours string) bool { return spelling.Distance(strings.ToLower(kind), ours) <= 2 }
 	switch {
 	case apiVersion == "":
 		return false

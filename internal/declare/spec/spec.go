@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"barnabas/internal/schema"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -250,11 +251,8 @@ func (e Errors) Unwrap() (faults []error) {
 func (e Errors) Error() string {
 	const most = 20
 	var lines []string
-	for _, fault := range e[:min(len(e), most)] {
+	for _, fault := range e {
 		lines = append(lines, fault.Error())
 	}
-	if len(e) > most {
-		lines = append(lines, fmt.Sprintf("and %d more", len(e)-most))
-	}
-	return strings.Join(lines, "\n")
+	return prose.Join(lines, most, "\n")
 }

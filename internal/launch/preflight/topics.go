@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -22,11 +23,7 @@ func (t tally) add(problem, name string) { t[problem] = append(t[problem], name)
 func (t tally) report(to *Findings) {
 	const examples = 5
 	for _, problem := range slices.Sorted(maps.Keys(t)) {
-		names, more := slices.Sorted(slices.Values(t[problem])), ""
-		if len(names) > examples {
-			names, more = names[:examples], fmt.Sprintf(" and %d more", len(names)-examples)
-		}
-		to.addf("", "%s: %s%s", problem, strings.Join(names, ", "), more)
+		to.addf("", "%s: %s", problem, prose.First(slices.Sorted(slices.Values(t[problem])), examples))
 	}
 }
 

@@ -1,11 +1,10 @@
 package clients
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	table "barnabas/internal/service/clients"
+	"barnabas/internal/sys/prose"
 )
 
 // FoldAdminClients replaces the admin clients of each user with their sum, because every command
@@ -56,9 +55,5 @@ func fold(members []Client) Client {
 // JoinFew sorts the values, and returns the first few distinct ones and the number of the others.
 func JoinFew(values []string, most int) string {
 	slices.Sort(values)
-	values = slices.Compact(values)
-	if len(values) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(values[:most], ", "), len(values)-most)
-	}
-	return strings.Join(values, ", ")
+	return prose.First(slices.Compact(values), most)
 }

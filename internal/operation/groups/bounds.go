@@ -2,13 +2,12 @@ package groups
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,17 +23,7 @@ type OfflineError struct{ Partitions []wire.TopicPartition }
 
 // Error names the first few partitions.
 func (e *OfflineError) Error() string {
-	const most = 10
-	var names []string
-	for _, tp := range e.Partitions[:min(most, len(e.Partitions))] {
-		names = append(names, tp.String())
-	}
-
-	list := strings.Join(names, ", ")
-	if len(e.Partitions) > most {
-		list += fmt.Sprintf(" and %d more", len(e.Partitions)-most)
-	}
-	return "No offset was reset, because there is no leader for " + list + "."
+	return "No offset was reset, because there is no leader for " + prose.Some(e.Partitions) + "."
 }
 
 // Unwrap returns the broker's code with this message.

@@ -86,11 +86,7 @@ func NameConsumers(consumers []Consumer) string {
 			clients.Printable(c.Principal), clients.Printable(c.ClientID), c.Address, prose.Duration(idle)))
 	}
 
-	text := "The group was last used by " + strings.Join(names, ", ")
-	if more := len(consumers) - len(names); more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text + "."
+	return "The group was last used by " + prose.AndMore(strings.Join(names, ", "), len(consumers)-len(names)) + "."
 }
 
 // ClientReasons returns the quotas and ACLs that hold back a group, which need not exist. Offsets

@@ -35,13 +35,10 @@ func summarize(r Report, hasReasons bool) string {
 func (r Reason) name(partitions []int32) string {
 	const most = 5
 	var names []string
-	for _, p := range partitions[:min(most, len(partitions))] {
+	for _, p := range partitions {
 		names = append(names, fmt.Sprintf("%s-%d", r.Topic, p))
 	}
-	if len(partitions) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(partitions)-most)
-	}
-	return strings.Join(names, ", ")
+	return prose.First(names, most)
 }
 
 // describeCause puts into words what some partitions have in common.

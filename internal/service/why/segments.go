@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/cluster/balance"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/prose"
 )
 
 // LargeSegments are the logs of one topic on one broker in which a segment keeps records far beyond their
@@ -58,7 +58,7 @@ func FindLargeSegments(logs []*storage.Log, replicas *replica.Manager, match fun
 
 // Cause is a clause that follows the names of the partitions and a verb.
 func (s *LargeSegments) Cause() string {
-	return fmt.Sprintf("about %s beyond the topic's retention, which deletes only whole segments", balance.FormatBytes(s.Excess))
+	return fmt.Sprintf("about %s beyond the topic's retention, which deletes only whole segments", prose.Bytes(s.Excess))
 }
 
 // Remedy returns smaller segments where those free the space. They take effect only through further

@@ -1,4 +1,4 @@
-// Package prose writes numbers for the sentences that people read in reports and in the web UI.
+// Package prose writes numbers and lists for the sentences that people read in reports and in the web UI.
 // Its results are no values for a flag or a config. It has no state.
 package prose
 
@@ -35,4 +35,16 @@ func Duration(d time.Duration) string {
 		parts = append(parts, strconv.FormatFloat(seconds, 'f', -1, 64)+" s")
 	}
 	return strings.Join(parts, " ")
+}
+
+// Bytes returns a size with a binary unit, such as "1.5 GiB".
+func Bytes(n int64) string {
+	value, unit := float64(n), 0
+	for ; value >= 1024 && unit < 5; unit++ {
+		value /= 1024
+	}
+	if unit == 0 {
+		return fmt.Sprintf("%d B", n)
+	}
+	return fmt.Sprintf("%.1f %ciB", value, " KMGTP"[unit])
 }

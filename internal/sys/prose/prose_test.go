@@ -19,3 +19,30 @@ func TestADurationHasOnlyTheUnitsThatItNeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestAListCountsOnlyWhatItLeavesOut(t *testing.T) {
+	for _, test := range []struct {
+		items         []string
+		first, joined string
+	}{
+		{nil, "", ""},
+		{[]string{"a"}, "a", "a"},
+		{[]string{"a", "b"}, "a, b", "a; b"},
+		{[]string{"a", "b", "c"}, "a, b and 1 more", "a; b; and 1 more"},
+	} {
+		if got := First(test.items, 2); got != test.first {
+			t.Errorf("First(%q, 2) = %q, want %q", test.items, got, test.first)
+		}
+		if got := Join(test.items, 2, "; "); got != test.joined {
+			t.Errorf("Join(%q, 2) = %q, want %q", test.items, got, test.joined)
+		}
+	}
+}
+
+func TestASizeHasTheLargestUnitThatFits(t *testing.T) {
+	for n, want := range map[int64]string{0: "0 B", 1023: "1023 B", 1024: "1.0 KiB", 3 << 29: "1.5 GiB", 1 << 60: "1024.0 PiB"} {
+		if got := Bytes(n); got != want {
+			t.Errorf("Bytes(%d) = %q, want %q", n, got, want)
+		}
+	}
+}

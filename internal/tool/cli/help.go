@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"barnabas/internal/sys/prose"
 )
 
 const (
@@ -143,7 +145,7 @@ func PrintRareOptions(w io.Writer, command string, names []string) {
 func namesOf(options []string) string {
 	const most = 6
 	if len(options) > most {
-		return fmt.Sprintf("--%s and %d more", strings.Join(options[:most-1], ", --"), len(options)-most+1)
+		return prose.AndMore("--"+strings.Join(options[:most-1], ", --"), len(options)-most+1)
 	}
 	return "--" + strings.Join(options, ", --")
 }

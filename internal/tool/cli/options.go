@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"barnabas/internal/sys/spelling"
 )
 
 // Option is one of a command's options.
@@ -155,32 +157,11 @@ func Nearest(name string, known []string) string {
 		if len(name) >= len(k)+least {
 			continue
 		}
-		if d := edits(name, k); d < least && d < len(name) {
+		if d := spelling.Distance(name, k); d < least && d < len(name) {
 			best, least = k, d
 		}
 	}
 	return best
-}
-
-// edits returns the Levenshtein distance between a and b.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		before := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			d := before
-			if a[i] != b[j] {
-				d++
-			}
-			before = row[j+1]
-			row[j+1] = min(d, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }
 
 // Has reports whether an option was given.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/cluster/balance"
 	"barnabas/internal/operation/clients"
 	table "barnabas/internal/service/clients"
 	"barnabas/internal/sys/prose"
@@ -109,7 +108,7 @@ func printUses(c *cli.Call, all []table.Use) {
 	for _, u := range all {
 		rows = append(rows, []string{
 			u.Role, clients.Printable(u.Principal), clients.Printable(u.ClientID), u.Address, cmp.Or(u.Software, "-"),
-			balance.FormatBytes(u.Rate), formatAge(u.IdleMs),
+			prose.Bytes(u.Rate), formatAge(u.IdleMs),
 		})
 	}
 	c.PrintColumns(0, rows)

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
 
 	"barnabas/internal/registry/catalog"
+	"barnabas/internal/sys/prose"
 )
 
 const (
@@ -93,9 +92,5 @@ func (s *schemaSource) warnOfKeys() {
 
 func someSubjects(subjects []string) string {
 	const most = 20
-	subjects = slices.Compact(slices.Sorted(slices.Values(subjects)))
-	if len(subjects) <= most {
-		return strings.Join(subjects, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(subjects[:most], ", "), len(subjects)-most)
+	return prose.First(slices.Compact(slices.Sorted(slices.Values(subjects))), most)
 }

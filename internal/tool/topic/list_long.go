@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/cluster/balance"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -84,7 +84,7 @@ func formatCount(n int) string {
 }
 
 // formatSize leaves out the space, so that each column is one word.
-func formatSize(bytes int64) string { return strings.ReplaceAll(balance.FormatBytes(bytes), " ", "") }
+func formatSize(bytes int64) string { return strings.ReplaceAll(prose.Bytes(bytes), " ", "") }
 
 // formatRetention returns all that removes a topic's records, as in "7d" and "compact,7d,10.0GiB".
 func formatRetention(s topics.Summary) string {
