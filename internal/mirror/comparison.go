@@ -143,7 +143,7 @@ func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.Topic
 		case r.Copying && r.SourceStart >= r.Start:
 			starts[tp] = compare.Starts{Here: r.Start, Source: r.SourceStart}
 		case r.Copying, r.StopReason == plan.TailIsRemote:
-			// The leader's value may be older than its own log start offset, and one of 0.4.0 reports none.
+			// The leader's value may be older than its own log start offset.
 			doubtful = append(doubtful, tp)
 		}
 	}
@@ -157,7 +157,7 @@ func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.Topic
 		switch {
 		case known:
 			starts[tp] = compare.Starts{Here: r.Start, Source: start}
-		case r.Copying && r.Stable != nil: // a failed request must not let a promotion pass
+		case r.Copying: // a failed request must not let a promotion pass
 			starts[tp] = compare.Starts{Here: r.Start, Source: r.SourceStart}
 		default:
 			delete(starts, tp)

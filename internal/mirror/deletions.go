@@ -105,7 +105,7 @@ func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, 
 // after processing them, and otherwise 0. That depends on the source's group offsets, which only the
 // controller has.
 func (s *Service) purged(r plan.Report) int64 {
-	if r.GapEnd == 0 { // also from a leader of 0.5.0
+	if r.GapEnd == 0 {
 		return 0
 	}
 	runner := s.runner(s.state().Topics[r.Topic].LinkID)

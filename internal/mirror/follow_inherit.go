@@ -40,7 +40,7 @@ func (s *Service) inheritACLs(ctx context.Context, link *state.LinkNode, source 
 	link.CopiedACLs = here.Allows(s.state().ACLsFrom(link.Cluster, false))
 	var copiedThere []uint64
 	err = command.Call(ctx, cluster.Request, copiedACLsCommand, s.o.Broker.ClusterID, &copiedThere)
-	recordsNone := errors.Is(err, command.ErrUnsupported) // the source is Kafka, or an earlier release
+	recordsNone := errors.Is(err, command.ErrUnsupported) // the source is Kafka
 	if err != nil && !recordsNone && link.ACLs {
 		return fmt.Errorf("asking the source which ACLs it has copied: %w", err)
 	}

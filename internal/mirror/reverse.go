@@ -50,7 +50,7 @@ func (s *Service) isOriginOf(name string, from SourceTopic, o topicOrigin) bool 
 	return local != nil && o.ID == state.TopicID(from.ID) && o.Origin == state.Origin{Cluster: s.o.Broker.ClusterID, SourceID: state.TopicID(local.ID)}
 }
 
-// checkNotReversal catches a forgotten --reverse. The link would skip the topics, and the usual
+// checkNotReversal catches a create where the operator needs follow. The link would skip the topics, and the usual
 // remedy, deleting them here, would lose the records that were never copied.
 func (s *Service) checkNotReversal(ctx context.Context, link state.LinkNode, source Cluster,
 	topics map[string]SourceTopic) error {
@@ -68,16 +68,15 @@ func (s *Service) checkNotReversal(ctx context.Context, link state.LinkNode, sou
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the source has mirrored topics from this cluster (%s); use `mirror follow` or "+
-		"add --reverse to follow it, or leave them out of --topics", joinSome(names))
+	return fmt.Errorf("the source has mirrored topics from this cluster (%s); use `mirror follow` "+
+		"to follow it, or leave them out of --topics", joinSome(names))
 }
 
 // checkTakeover returns an error if a log here goes beyond what both clusters share, unless the operator lets
 // it be truncated (invariant 4). The warnings say what the takeover gives up. Offsets cannot show records that
 // were replaced or arrive after this check; see partitionCopy.checkCopied. Even with truncate, `mirror follow`
 // is rejected if it would set records aside while producers write here.
-func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[string]takeover, truncate bool,
-	allowed direction) (warnings []string, err error) {
+func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[string]takeover, truncate bool) (warnings []string, err error) {
 	var ids []namedTopic
 	wasConsistent := false
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -103,9 +102,9 @@ func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[strin
 		return nil, fmt.Errorf("the command changed nothing: this cluster has records that the source lacks (%s). "+
 			"If the clients use the source, add --truncate to set those records aside. If they use this cluster, "+
 			"as they use the primary after a drill, run `mirror follow` on the other one instead", joinSome(excess))
-	case allowed == eitherDirection: // --reverse was released without this check
-		err = s.checkNoWrites(ctx, ids)
 	}
+
+	err = s.checkNoWrites(ctx, ids)
 	return append(warnings, fmt.Sprintf("records that only this cluster has are set aside (%s)", joinSome(excess))), err
 }
 

@@ -37,8 +37,8 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 		return nil, fmt.Errorf("link %s was created without --consistent, so it has no cut to go back to", link.Name)
 	case !link.Consistent || request.Latest || len(topics) == 0:
 		return nil, nil
-	case request.MaxAge <= 0: // an earlier tool sends this for delete too, which must not go back
-		return nil, fmt.Errorf("link %s is consistent; use the mirror command of release 0.5.0 or later", link.Name)
+	case request.MaxAge <= 0: // going back discards records, so the request must ask for it
+		return nil, fmt.Errorf("link %s is consistent, so its failover needs --max-age or --latest", link.Name)
 	}
 
 	point, err := s.loadPoint(ctx, link.ID)

@@ -152,7 +152,7 @@ func (s *Service) readShare(ctx context.Context, send command.Sender, name strin
 
 // findSharesBeyond returns an entry for each partition in which a share group is beyond the end, or is unchecked and
 // the group has members or has just lost them to a reset. With an error it may return some. It asks with Kafka's
-// requests, because a coordinator of 0.10.1 has no command that returns offsets in topics which have stopped following.
+// requests, because linkedSharesCommand leaves out the topics that have stopped following.
 func (s *Service) findSharesBeyond(ctx context.Context, ends []Offset, unchecked map[wire.TopicPartition]bool,
 	reset []string) ([]state.Omission, error) {
 	brokers := s.o.Brokers()

@@ -397,7 +397,6 @@ func TestHelpSaysWhenThereIsNoDefaultCluster(t *testing.T) {
 		"topics delete":        "Cluster (no default):",
 		"groups reset-offsets": "Cluster (no default with --execute):",
 		"decommission":         "Cluster (no default with --execute):",
-		"mirror create":        "Cluster (no default with --reverse):",
 	} {
 		var help strings.Builder
 		words := strings.Fields(line)

@@ -28,7 +28,7 @@ func (s SourceConfigs) Translated() (configs map[string]string, notes []string) 
 
 // WithoutNewValidation returns the wanted configs for a cluster of which some brokers may not validate schemas,
 // with a note for each that it leaves out. copied are those of the last sync. They stay, or the restart of a
-// broker would turn validation off; status reports an older broker.
+// broker would turn validation off; status reports a Kafka broker.
 func WithoutNewValidation(wanted, copied map[string]string, brokers []int32) (configs map[string]string, notes []string) {
 	if len(brokers) == 0 || config.AsksForValidation(copied) {
 		return wanted, nil
@@ -38,7 +38,7 @@ func WithoutNewValidation(wanted, copied map[string]string, brokers []int32) (co
 	for _, key := range slices.Sorted(maps.Keys(wanted)) {
 		if config.IsSchemaKey(key) {
 			delete(configs, key)
-			notes = append(notes, fmt.Sprintf("%s is not copied, since brokers %v are not known to run Barnabas 0.12.0 or later", key, brokers))
+			notes = append(notes, fmt.Sprintf("%s is not copied, since brokers %v are not known to run Barnabas", key, brokers))
 		}
 	}
 	return configs, notes

@@ -90,7 +90,7 @@ func (c ProgressCheck) Missing(s Snapshot) (first wire.TopicPartition, found boo
 			continue
 		}
 		r, reported := c.Reports[tp]
-		if reported && c.usable(r) && r.decidedEnd() >= end {
+		if reported && c.usable(r) && r.decidedUpTo(end) {
 			continue
 		}
 		if !found || tp.String() < first.String() {

@@ -36,7 +36,7 @@ func TestAFailbackKeepsThePrimarysHistory(t *testing.T) {
 		fixture.Check(t, trim(standby, topic, offset))
 	}
 
-	createLink(primary, "t", standby, "--reverse")
+	followLink(primary, "t", standby)
 	primary.Await("mirror status", "keep their own history", "t-gap-0: 2", "t-all-0: 3",
 		"barnabas mirror resume --name t --follow-deletions --bootstrap-server")
 	primary.Await("topics --describe --topic t-part", "segment.ms=7654321", "retention.ms=-1")
@@ -97,7 +97,6 @@ func TestFollowingAgainResumesWhereBothLogsAgree(t *testing.T) {
 		writeBatches(primary, "t-table", fmt.Sprintf("filler%d=1", fillers))
 		return contains("^"+valuesOf(primary, "t-table"), "^k=3")
 	})
-	standby.Fails("mirror create --reverse --truncate --name back --topics t --source "+primary.Bootstrap, "mirror follow")
 	standby.Succeeds("mirror follow --name t --truncate")
 	awaitValues(standby, "t", "a b c d")
 	awaitValues(standby, "t-table", "k=1 k=2 "+valuesOf(primary, "t-table"))

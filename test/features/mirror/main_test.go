@@ -80,6 +80,13 @@ func createLink(c fixture.User, name string, source fixture.User, more ...string
 		name, source.Bootstrap, strings.Join(more, " ")))
 }
 
+// followLink is createLink for topics that share their records with the source's.
+func followLink(c fixture.User, name string, source fixture.User, more ...string) string {
+	c.T().Helper()
+	return c.Succeeds(fmt.Sprintf("mirror follow --name %s --topics %[1]s.* --source %s %s",
+		name, source.Bootstrap, strings.Join(more, " ")))
+}
+
 func promoteLink(c fixture.User, name string, more ...string) string {
 	c.T().Helper()
 	return c.Succeeds("mirror promote --quiet-period 100ms --timeout 2m --name "+name+" "+strings.Join(more, " "), "writable")

@@ -103,7 +103,7 @@ func TestRevocationsFollowAReversedLink(t *testing.T) {
 	createLink(standby, "t", primary, "--acls")
 	promoteLink(standby, "t")
 	standby.Succeeds("acls --remove --force" + read + "early")
-	createLink(primary, "t", standby, "--acls --reverse")
+	followLink(primary, "t", standby, "--acls")
 	primary.Await("mirror status", "exist only here", "(1): ALLOW User:early")
 	standby.Succeeds("acls --remove --force" + read + "late")
 	primary.Eventually(func() error {
@@ -142,8 +142,8 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{create + " --name n --topics (", "regular expression"},
 		{create + " --name n --topics *", "'.*'"},
 		{create + " --name n --topics t --acls", "needs an authorizer"},
-		{create + " --name n --topics t --reverse", "has mirrored none"},
-		{create + " --name n --topics t --truncate", "only with --reverse"},
+		{"mirror follow --name n --topics t --source " + from.Bootstrap, "has mirrored none"},
+		{create + " --name n --topics t --truncate", "does not apply"},
 		{create + " --name n --topics t --source-config " + kerberos, "GSSAPI"},
 		{create + " --name n --topics t --source-config " + oversized, "the limit is"},
 		{elsewhere + to.Bootstrap, "is this cluster"},

@@ -32,7 +32,7 @@ func TestFailoverAndReversal(t *testing.T) {
 	writeBatches(primary, "t", "lost1", "lost2")
 	commit(primary, "g", "t", 6)
 	standby.Await("mirror status", "t paused 1 2 ")
-	reverse := "mirror create --reverse --name back --topics t --source " + broker.Addr
+	reverse := "mirror follow --name back --topics t --source " + broker.Addr
 	primary.Fails(reverse, "still mirrors t")
 
 	quorum.Kill(nodes...)
@@ -55,7 +55,7 @@ func TestFailoverAndReversal(t *testing.T) {
 
 	promoteLink(primary, "back")
 	writeBatches(primary, "t", "g")
-	createLink(standby, "t", primary, "--reverse")
+	followLink(standby, "t", primary)
 	awaitEqual(standby, primary, "t", 1)
 	fixture.Check(t, expect("records", consumeUntil(standby, "g", kgo.ConsumeTopics("t")), "[a b c d e f g]"))
 }
@@ -72,9 +72,9 @@ func TestADrillDoesNotTruncateThePrimary(t *testing.T) {
 	awaitValues(standby, "t", "a")
 	standby.Succeeds("mirror failover --name t")
 	writeBatches(primary, "t", "b")
-	primary.Fails("mirror create --reverse --name t --topics t --source "+standby.Bootstrap,
+	primary.Fails("mirror follow --name t --topics t --source "+standby.Bootstrap,
 		"(t: up to 1)", "--truncate", "drill")
-	primary.Fails("mirror create --name t --topics t --source "+standby.Bootstrap, "add --reverse")
+	primary.Fails("mirror create --name t --topics t --source "+standby.Bootstrap, "use `mirror follow`")
 	primary.Succeeds("mirror status", "no links")
 	writeBatches(primary, "t", "c")
 
@@ -98,7 +98,7 @@ func TestAReversalKeepsOtherRecordsAtCopiedOffsets(t *testing.T) {
 	rollBack()
 	writeBatches(primary, "t", "x")
 
-	createLink(primary, "t", standby, "--reverse")
+	followLink(primary, "t", standby)
 	primary.Await("mirror status", "t stopped", "up to offset 1 that the source did not copy", "--truncate")
 	awaitValues(primary, "t", "a x")
 	primary.Succeeds("mirror resume --name t --truncate")

@@ -92,7 +92,7 @@ func TestEachProblemOfAStandbyShowsEverywhereAndClears(t *testing.T) {
 			other.Run("mirror create --name out --topics orders --source " + o.Bootstrap)
 			other.Await("get-offsets --topic orders", "orders:0:2")
 			other.Run("mirror failover --name out")
-			o.Run("mirror create --reverse --name back --topics orders --source " + other.Bootstrap)
+			o.Run("mirror follow --name back --topics orders --source " + other.Bootstrap)
 			other.DeleteRecords("orders", 0, 2)
 		},
 	}, {
