@@ -58,13 +58,13 @@ func (r *runner) protect(ctx context.Context, source Source, planned []controlle
 		return nil
 	}
 
-	pending := plan.PendingACLs(r.s.state().Links[r.link.Name], there, here)
+	pending := plan.PendingACLs(r.manager.state().Links[r.link.Name], there, here)
 	return slices.DeleteFunc(planned, func(topic controller.NewTopic) bool {
 		var reason error
 		switch {
 		case pending.Cover(topic.Name):
 			reason = cmp.Or(failure, errors.New("they have just changed"))
-		case r.s.allowsEveryone() && there.Cover(topic.Name) && !here.Cover(topic.Name):
+		case r.manager.allowsEveryone() && there.Cover(topic.Name) && !here.Cover(topic.Name):
 			reason = errors.New("all that the source has for it were removed here, so it would be open to everyone; " +
 				"add one with `barnabas acls add`")
 		}
@@ -73,22 +73,22 @@ func (r *runner) protect(ctx context.Context, source Source, planned []controlle
 	})
 }
 
-func (s *Service) allowsEveryone() bool {
-	return s.o.Broker.Config.Load().Bool("allow.everyone.if.no.acl.found")
+func (m *Manager) allowsEveryone() bool {
+	return m.o.Broker.Config.Load().Bool("allow.everyone.if.no.acl.found")
 }
 
 func (r *runner) listBothACLs(ctx context.Context, source Cluster) (there, here plan.ACLs, err error) {
 	if there, err = listACLs(ctx, source.Request); err != nil {
 		return nil, nil, fmt.Errorf("at the source: %w", err)
 	}
-	here, err = listACLs(ctx, r.s.o.Broker.Local)
+	here, err = listACLs(ctx, r.manager.o.Broker.Local)
 	return there, here, err
 }
 
 // syncACLs applies plan.DecideACLs to the link's present and planned topics. It does nothing unless the link
 // is mirroring a cluster and copies ACLs. It leaves both clusters' ACLs in f for the comparison.
 func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, f *findings) error {
-	current := r.s.state()
+	current := r.manager.state()
 	link, err := r.current(current)
 	cluster, ok := source.(Cluster)
 	if err != nil || !ok || !link.ACLs {
@@ -102,7 +102,7 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 		return err
 	}
 
-	scope := plan.ACLScope{Writable: current.WritableFrom(link.Cluster), AllowEveryone: r.s.allowsEveryone()}
+	scope := plan.ACLScope{Writable: current.WritableFrom(link.Cluster), AllowEveryone: r.manager.allowsEveryone()}
 	scope.Mirrored = append(current.TopicsOf(link.ID, Mirroring), planned...)
 	slices.Sort(scope.Mirrored)
 	decided := plan.DecideACLs(link, there, here, scope)
@@ -126,7 +126,7 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 		decided.Add = nil
 	}
 
-	if err := r.s.applyACLs(ctx, decided, here, failure); err != nil {
+	if err := r.manager.applyACLs(ctx, decided, here, failure); err != nil {
 		return err
 	}
 	f.read.here.ACLs.Value = decided.Apply(here)
@@ -145,7 +145,7 @@ func (r *runner) affectedCopies(ctx context.Context, current *state.Tree, decide
 	for _, name := range decided.Affected(slices.Sorted(maps.Keys(current.Topics))) {
 		switch t := current.Topics[name]; {
 		case t.Cluster != r.link.Cluster:
-		case r.s.isDeletedHere(ctx, name, t):
+		case r.manager.isDeletedHere(ctx, name, t):
 			deleted = append(deleted, name)
 		default:
 			copies = append(copies, name)
@@ -175,11 +175,11 @@ func (r *runner) findOrphans(ctx context.Context, current *state.Tree, copies []
 
 // isDeletedHere reports whether a copy certainly does not exist. The cache alone does not show that, since
 // it is empty for a moment after a start.
-func (s *Service) isDeletedHere(ctx context.Context, name string, t state.TopicNode) bool {
-	if s.partitionCount(name, t) > 0 {
+func (m *Manager) isDeletedHere(ctx context.Context, name string, t state.TopicNode) bool {
+	if m.partitionCount(name, t) > 0 {
 		return false
 	}
-	count, err := s.storedPartitions(ctx, name, t)
+	count, err := m.storedPartitions(ctx, name, t)
 	return count == 0 && err == nil
 }
 
@@ -187,7 +187,7 @@ func (s *Service) isDeletedHere(ctx context.Context, name string, t state.TopicN
 // link for which the plan was made. If the revocations have changed since, the plan is out of date, and
 // storeACLs fails.
 func (r *runner) storeACLs(ctx context.Context, before state.LinkNode, decided plan.ACLPlan) error {
-	return r.s.store.update(ctx, func(next *state.Tree) error {
+	return r.manager.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
 		if err != nil {
 			return err
@@ -207,35 +207,35 @@ func (r *runner) storeACLs(ctx context.Context, before state.LinkNode, decided p
 // removes Allows and removes Denies, in that order, so that no intermediate state allows what neither the old
 // nor the new one does. After a failure, including one that the caller passes in, it takes only the steps
 // that grant no access (invariant 15). It returns the first failure.
-func (s *Service) applyACLs(ctx context.Context, decided plan.ACLPlan, here plan.ACLs, failure error) error {
+func (m *Manager) applyACLs(ctx context.Context, decided plan.ACLPlan, here plan.ACLs, failure error) error {
 	const allow, deny = kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny
-	failure = cmp.Or(failure, s.createACLs(ctx, only(decided.Add, deny)))
+	failure = cmp.Or(failure, m.createACLs(ctx, only(decided.Add, deny)))
 	if failure == nil {
-		failure = s.createACLs(ctx, only(decided.Add, allow))
+		failure = m.createACLs(ctx, only(decided.Add, allow))
 	}
 
 	// Removing a resource's last ACL opens it to everyone, and the ACL that replaces it may be missing.
 	revoked := only(decided.Remove, allow)
-	if failure != nil && s.allowsEveryone() {
+	if failure != nil && m.allowsEveryone() {
 		revoked = plan.RemovableWithoutOpening(revoked, here)
 	}
-	if failure = cmp.Or(failure, s.deleteACLs(ctx, revoked)); failure != nil {
+	if failure = cmp.Or(failure, m.deleteACLs(ctx, revoked)); failure != nil {
 		return failure
 	}
 
-	return s.deleteACLs(ctx, only(decided.Remove, deny))
+	return m.deleteACLs(ctx, only(decided.Remove, deny))
 }
 
 func only(all plan.ACLs, permission kmsg.ACLPermissionType) []plan.ACL {
 	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(b plan.ACL) bool { return b.PermissionType != permission })
 }
 
-func (s *Service) createACLs(ctx context.Context, added []plan.ACL) (failure error) {
+func (m *Manager) createACLs(ctx context.Context, added []plan.ACL) (failure error) {
 	if len(added) == 0 {
 		return nil
 	}
 
-	created, err := local[*kmsg.CreateACLsResponse](ctx, s, &kmsg.CreateACLsRequest{Version: 2, Creations: added})
+	created, err := local[*kmsg.CreateACLsResponse](ctx, m.o.Broker, &kmsg.CreateACLsRequest{Version: 2, Creations: added})
 	if err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (s *Service) createACLs(ctx context.Context, added []plan.ACL) (failure err
 	return failure
 }
 
-func (s *Service) deleteACLs(ctx context.Context, removed []plan.ACL) (failure error) {
+func (m *Manager) deleteACLs(ctx context.Context, removed []plan.ACL) (failure error) {
 	if len(removed) == 0 {
 		return nil
 	}
@@ -256,7 +256,7 @@ func (s *Service) deleteACLs(ctx context.Context, removed []plan.ACL) (failure e
 			ResourceName: &b.ResourceName, ResourcePatternType: b.ResourcePatternType, Principal: &b.Principal,
 			Host: &b.Host, Operation: b.Operation, PermissionType: b.PermissionType})
 	}
-	deleted, err := local[*kmsg.DeleteACLsResponse](ctx, s, request)
+	deleted, err := local[*kmsg.DeleteACLsResponse](ctx, m.o.Broker, request)
 	if err != nil {
 		return err
 	}

@@ -163,14 +163,14 @@ func newACLWorld(t *testing.T, allowEveryone bool) *aclWorld {
 	s.o.Broker = &Broker{Config: config.NewDynamic(settings), Metadata: metadata.New(), ZooKeeper: dynconfig.NewStore(zk), Handlers: &w.here}
 
 	link := state.LinkNode{Link: Link{Name: "l", ID: "l", Kind: KafkaKind, Topics: ".*", ACLs: true}, Cluster: "source"}
-	w.runner = &runner{s: s, link: link, log: log, source: func() (Source, error) { return &w.source, nil }}
+	w.runner = &runner{manager: s.Manager, link: link, log: log, source: func() (Source, error) { return &w.source, nil }}
 	w.runner.hidden = map[string]state.TopicID{}
 	w.update(func(next *state.Tree) { next.Links[link.Name] = link })
 	return w
 }
 
 func (w *aclWorld) update(change func(*state.Tree)) {
-	must(w.t, w.runner.s.store.update(w.t.Context(), func(next *state.Tree) error {
+	must(w.t, w.runner.manager.store.update(w.t.Context(), func(next *state.Tree) error {
 		change(next)
 		return nil
 	}))
@@ -190,18 +190,18 @@ func (w *aclWorld) createCopy(name string) {
 		next.Topics[name] = state.TopicNode{ID: state.TopicID(id), Link: "l", LinkID: w.runner.link.ID, State: Mirroring, Created: 1,
 			Origin: state.Origin{Cluster: "source", SourceID: state.TopicID(w.copies[name])}}
 	})
-	w.runner.s.o.Broker.Metadata.Update(&kmsg.UpdateMetadataRequest{Version: 7, TopicStates: []kmsg.UpdateMetadataRequestTopicState{
+	w.runner.manager.o.Broker.Metadata.Update(&kmsg.UpdateMetadataRequest{Version: 7, TopicStates: []kmsg.UpdateMetadataRequestTopicState{
 		{Topic: name, TopicID: id, PartitionStates: []kmsg.UpdateMetadataRequestTopicPartition{{Leader: 1}}}}})
 }
 
 // deleteCopy leaves the topic's znode if its link still runs.
 func (w *aclWorld) deleteCopy(name string) {
-	cache := w.runner.s.o.Broker.Metadata
+	cache := w.runner.manager.o.Broker.Metadata
 	if topic := cache.Topic(name); topic != nil {
 		cache.Drop(topic)
 	}
 	delete(w.copies, name)
-	must(w.t, w.runner.s.forgetDeleted(w.t.Context()))
+	must(w.t, w.runner.manager.forgetDeleted(w.t.Context()))
 }
 
 // promote makes a copy writable, if it follows.
@@ -213,7 +213,7 @@ func (w *aclWorld) promote(name string) {
 
 // failOverAndFollow replaces the link with one that inherits its Allows, and takes over the copies that have their originals.
 func (w *aclWorld) failOverAndFollow() {
-	s := w.runner.s
+	s := w.runner.manager
 	here, err := listACLs(w.t.Context(), w.here.Local)
 	must(w.t, err)
 	link := s.state().Links["l"]
@@ -237,7 +237,7 @@ func (w *aclWorld) failOverAndFollow() {
 
 // isWritable also holds for a promoted topic that was deleted, which the link does not copy again.
 func (w *aclWorld) isWritable(name string) bool {
-	return w.runner.s.state().Topics[name].State == Finished
+	return w.runner.manager.state().Topics[name].State == Finished
 }
 
 func (w *aclWorld) follows(name string) bool {

@@ -10,7 +10,7 @@ import (
 //problem:causes mirror-cuts-failing needs minutes of failures
 func TestOnlyLastingFailuresOfTheControllerAreProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Service{}
+		s := &Manager{view: &view{}}
 		attempt := func(err error, want string) {
 			t.Helper()
 			failures := s.extend(s.supervision.Load(), err)

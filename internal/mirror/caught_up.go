@@ -15,15 +15,15 @@ var errBehindSource = errors.New("the topic is being mirrored or restored, and h
 
 // CheckCaughtUp fails unless the first partition of a topic that a link fills has all that its source is known
 // to have. Any broker may call it. It asks the partition's leader, since only that one reads the source.
-func (s *Service) CheckCaughtUp(ctx context.Context, topic string) error {
-	current := s.state()
-	p := s.o.Broker.Metadata.Partition(topic, 0)
+func (a *Agent) CheckCaughtUp(ctx context.Context, topic string) error {
+	current := a.state()
+	p := a.o.Broker.Metadata.Partition(topic, 0)
 	if p == nil || p.Leader < 0 {
 		return errBehindSource
 	}
 
 	var reports []plan.Report
-	send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) { return s.o.Send(ctx, p.Leader, r) }
+	send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) { return a.o.Send(ctx, p.Leader, r) }
 	request := reportRequest{Zxid: current.Zxid, LinkID: current.Topics[topic].LinkID, Topic: topic}
 	if err := command.Call(ctx, send, reportCommand, request, &reports); err != nil {
 		return fmt.Errorf("asking broker %d how far the topic is copied: %w", p.Leader, err)

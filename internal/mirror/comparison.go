@@ -48,7 +48,7 @@ func (r *runner) compareClusters(ctx context.Context, source Source, topics map[
 	if !live {
 		return
 	}
-	current := r.s.state()
+	current := r.manager.state()
 	link := current.Links[r.link.Name]
 	there, here := &f.read.source, &f.read.here
 	there.Topics = topics
@@ -61,7 +61,7 @@ func (r *runner) compareClusters(ctx context.Context, source Source, topics map[
 	there.Offsets = f.offsets.queue.Latest
 	there.Starts = readStarts(ctx, cluster, f)
 	here.Reports = f.reports
-	here.Topics = r.s.localTopics()
+	here.Topics = r.manager.localTopics()
 	r.readSchemaCopy(ctx, here)
 
 	mirrored := len(current.TopicsOf(link.ID, Mirroring))
@@ -82,26 +82,26 @@ func (r *runner) compareClusters(ctx context.Context, source Source, topics map[
 	if time.Since(f.read.localAt) >= localInterval || f.read.localZxid != current.Zxid {
 		f.read.localAt = time.Now()
 		f.read.localZxid = current.Zxid
-		r.s.readLocal(ctx, link, here)
+		r.manager.readLocal(ctx, link, here)
 	}
-	f.omissions = compare.Compare(compare.Input{Broker: r.s.o.Broker.Config.Load(), State: current, Link: link, Source: there, Here: *here})
+	f.omissions = compare.Compare(compare.Input{Broker: r.manager.o.Broker.Config.Load(), State: current, Link: link, Source: there, Here: *here})
 	f.compared = true
 }
 
 // compareAtFailover compares what this cluster has now with what is last known of the source.
-func (s *Service) compareAtFailover(ctx context.Context, name string, f *findings, reports plan.Reports, failover compare.Failover) {
+func (m *Manager) compareAtFailover(ctx context.Context, name string, f *findings, reports plan.Reports, failover compare.Failover) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	current := s.state()
-	in := compare.Input{Broker: s.o.Broker.Config.Load(), State: current, Link: current.Links[name], Here: f.read.here, Failover: &failover}
+	current := m.state()
+	in := compare.Input{Broker: m.o.Broker.Config.Load(), State: current, Link: current.Links[name], Here: f.read.here, Failover: &failover}
 	if f.compared {
 		in.Source = &f.read.source
 	}
 	in.Here.Reports = reports
-	in.Here.Topics = s.localTopics()
-	in.Here.ACLs = s.localACLs(ctx)
-	in.Here.Users = compare.Read(listUsers(ctx, s.o.Broker.Local))
-	s.readLocal(ctx, in.Link, &in.Here)
+	in.Here.Topics = m.localTopics()
+	in.Here.ACLs = m.localACLs(ctx)
+	in.Here.Users = compare.Read(listUsers(ctx, m.o.Broker.Local))
+	m.readLocal(ctx, in.Link, &in.Here)
 	f.omissions = compare.Compare(in)
 	f.compared = true
 }
@@ -110,11 +110,11 @@ func (s *Service) compareAtFailover(ctx context.Context, name string, f *finding
 // differences when the source cannot be asked.
 func (r *runner) storeOmissions(ctx context.Context, f *findings) error {
 	stored := state.Abridge(f.omissions)
-	before := r.s.state().Links[r.link.Name]
+	before := r.manager.state().Links[r.link.Name]
 	if reflect.DeepEqual(stored, before.Omissions) && before.Compared == f.compared {
 		return nil
 	}
-	return r.s.store.update(ctx, func(next *state.Tree) error {
+	return r.manager.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
 		link.Omissions = stored
 		link.Compared = f.compared
@@ -166,9 +166,9 @@ func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.Topic
 	return starts
 }
 
-func (s *Service) localTopics() map[string]compare.LocalTopic {
+func (m *Manager) localTopics() map[string]compare.LocalTopic {
 	topics := map[string]compare.LocalTopic{}
-	for _, t := range s.o.Broker.Metadata.Topics() {
+	for _, t := range m.o.Broker.Metadata.Topics() {
 		topics[t.Name] = compare.LocalTopic{ID: state.TopicID(t.ID), Partitions: int32(len(t.Partitions))}
 	}
 	return topics
@@ -176,17 +176,17 @@ func (s *Service) localTopics() map[string]compare.LocalTopic {
 
 // readLocal reads this cluster's topic and group configs into here. It reads the groups' offsets only if the
 // link may have set records aside, because the comparison needs them only then.
-func (s *Service) readLocal(ctx context.Context, link state.LinkNode, here *compare.Local) {
+func (m *Manager) readLocal(ctx context.Context, link state.LinkNode, here *compare.Local) {
 	// A node that hangs should delay the recovery point by one timeout, and not by one for each reading.
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	here.TopicConfigs = compare.Read(s.localConfigs(ctx, znode.TopicEntity))
-	here.GroupConfigs = compare.Read(s.localConfigs(ctx, znode.GroupEntity))
+	here.TopicConfigs = compare.Read(m.localConfigs(ctx, znode.TopicEntity))
+	here.GroupConfigs = compare.Read(m.localConfigs(ctx, znode.GroupEntity))
 	if !link.Truncated {
 		return
 	}
-	here.Groups = compare.Read(s.linkedGroups(ctx, link.ID))
-	here.Shares = compare.Read(s.linkedShares(ctx, link.ID))
+	here.Groups = compare.Read(m.linkedGroups(ctx, link.ID))
+	here.Shares = compare.Read(m.linkedShares(ctx, link.ID))
 }
 
 // readAccess reads the SCRAM users of both clusters for the comparison, and their ACLs unless the link copies
@@ -198,32 +198,32 @@ func (r *runner) readAccess(ctx context.Context, source Cluster, there *compare.
 			err = nil
 		}
 		there.ACLs = compare.Read(acls, err)
-		here.ACLs = r.s.localACLs(ctx)
+		here.ACLs = r.manager.localACLs(ctx)
 	}
 	there.Users = compare.Read(listUsers(ctx, source.Request))
-	here.Users = compare.Read(listUsers(ctx, r.s.o.Broker.Local))
+	here.Users = compare.Read(listUsers(ctx, r.manager.o.Broker.Local))
 	_, listed := there.Topics[wire.SchemasTopic]
 	there.NoSchemas = !listed && here.HasRegistry && r.sourceHasNoSchemas(ctx, source)
 }
 
-func (s *Service) localACLs(ctx context.Context) compare.Reading[plan.ACLs] {
-	if s.o.Broker.Authorizer == nil {
+func (m *Manager) localACLs(ctx context.Context) compare.Reading[plan.ACLs] {
+	if m.o.Broker.Authorizer == nil {
 		return compare.Read(plan.ACLs{}, nil)
 	}
-	return compare.Read(listACLs(ctx, s.o.Broker.Local))
+	return compare.Read(listACLs(ctx, m.o.Broker.Local))
 }
 
 // readSchemaCopy notes for the comparison whether this cluster has a schema registry and, unless the topic of
 // schemas is mirrored, what Options.SchemaCopy reports.
 func (r *runner) readSchemaCopy(ctx context.Context, here *compare.Local) {
 	_, hasTopic := here.Topics[wire.SchemasTopic]
-	here.HasRegistry = hasTopic || r.s.o.Broker.Config.Load().String("schema.registry.listen") != ""
-	if r.s.state().Follows(wire.SchemasTopic) { // it is read-only, so nothing else copies schemas into it
+	here.HasRegistry = hasTopic || r.manager.o.Broker.Config.Load().String("schema.registry.listen") != ""
+	if r.manager.state().Follows(wire.SchemasTopic) { // it is read-only, so nothing else copies schemas into it
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, syncInterval)
 	defer cancel()
-	here.SchemaCopy = r.s.o.SchemaCopy(ctx)
+	here.SchemaCopy = r.manager.o.SchemaCopy(ctx)
 }
 
 // sourceHasNoSchemas reports whether the source is Barnabas, and denies having the topic of schemas.

@@ -18,7 +18,7 @@ func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, 
 		return nil
 	}
 
-	b := r.s.o.Broker
+	b := r.manager.o.Broker
 	var history state.ConfigHistory
 	err := b.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (next map[string]string, _ error) {
 		next, history = plan.FollowConfigs(b.Config.Load(), t, c.Props, wanted)
@@ -29,9 +29,9 @@ func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, 
 	}
 
 	// A pin that is not recorded stays for good, so a command that stops waiting must not cancel this.
-	ctx, cancel := context.WithTimeout(r.s.ctx, peerTimeout)
+	ctx, cancel := context.WithTimeout(r.manager.ctx, peerTimeout)
 	defer cancel()
-	return r.s.store.update(ctx, func(next *state.Tree) error {
+	return r.manager.store.update(ctx, func(next *state.Tree) error {
 		if now := next.Topics[name]; now.ID == t.ID && now.KeepsHistory() == t.KeepsHistory() {
 			now.Configs = wanted.Values
 			now.Overridden = overridden
@@ -43,8 +43,8 @@ func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, 
 }
 
 // localConfigs returns the overrides of this cluster's topics or groups, by name.
-func (s *Service) localConfigs(ctx context.Context, of znode.EntityType) (map[string]map[string]string, error) {
-	entries, err := s.o.Broker.ZooKeeper.Configs(ctx, of)
+func (m *Manager) localConfigs(ctx context.Context, of znode.EntityType) (map[string]map[string]string, error) {
+	entries, err := m.o.Broker.ZooKeeper.Configs(ctx, of)
 	configs := map[string]map[string]string{}
 	for _, e := range entries {
 		configs[e.Entity.Name] = e.Props

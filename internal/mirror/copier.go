@@ -46,7 +46,7 @@ func (r *runner) copyPartitions(ctx context.Context) {
 	workers := map[int32]worker{}
 	defer r.assign(ctx, workers, nil)
 	for {
-		changed := r.s.o.Broker.Metadata.Changed()
+		changed := r.agent.o.Broker.Metadata.Changed()
 		next, complete, err := r.locate(ctx)
 		if err == nil { // otherwise the workers may still reach their nodes
 			r.assign(ctx, workers, next)
@@ -99,11 +99,11 @@ func (r *runner) assign(ctx context.Context, workers map[int32]worker, next map[
 // paused topics, and returns their topics. Before it publishes a new one, it refreshes the state, and starts
 // over if that has changed.
 func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) {
-	current, old, added := r.s.state(), *r.copies.Load(), false
+	current, old, added := r.agent.state(), *r.copies.Load(), false
 	copies := map[wire.TopicPartition]*partitionCopy{}
 	for _, name := range current.TopicsOf(r.link.ID, Mirroring, Paused) {
 		t := current.Topics[name]
-		for _, p := range r.s.led(name, t) {
+		for _, p := range r.agent.led(name, t) {
 			c := old[p.TopicPartition]
 			if c == nil || !c.serves(p, t) {
 				c, added = newCopy(r, p, t, c), true
@@ -112,15 +112,15 @@ func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) 
 		}
 	}
 	if added {
-		if err := r.s.Refresh(ctx); err != nil { // invariant 2
+		if err := r.agent.Refresh(ctx); err != nil { // invariant 2
 			return nil, err
 		}
-		if acls := r.s.o.Broker.Authorizer; acls != nil && r.link.ACLs {
+		if acls := r.agent.o.Broker.Authorizer; acls != nil && r.link.ACLs {
 			if err := acls.CatchUp(ctx); err != nil { // invariant 7
 				return nil, err
 			}
 		}
-		if r.s.state().Zxid != current.Zxid {
+		if r.agent.state().Zxid != current.Zxid {
 			return r.updateCopies(ctx)
 		}
 	}
@@ -142,7 +142,7 @@ func (r *runner) locate(ctx context.Context) (next map[int32]assignment, complet
 
 	copies := *r.copies.Load()
 	source, topics, err := r.describe(ctx, names)
-	if _, paused := r.current(r.s.state()); paused != nil {
+	if _, paused := r.current(r.agent.state()); paused != nil {
 		if err == nil {
 			observeEnds(ctx, source, copies)
 		}
@@ -194,7 +194,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 		c.readFrom(assigned[c])
 	}
 
-	size := newReadSize(&r.s.largeReaders, admission.MemoryLimit())
+	size := newReadSize(&r.agent.largeReaders, admission.MemoryLimit())
 	defer size.reset()
 
 	var reading []*partitionCopy
@@ -208,7 +208,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 		}
 
 		reading, from = reading[:0], from[:0]
-		_, paused := r.current(r.s.state())
+		_, paused := r.current(r.agent.state())
 		for i := range all {
 			switch c := all[(i+round)%len(all)]; { // the first may use all of maxBytes
 			case paused != nil || began.Before(c.retryAt):
@@ -254,7 +254,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 func (r *runner) awaitRate(ctx context.Context) int {
 	const readsPerSecond = 4
 	for {
-		limit := r.s.state().Links[r.link.Name].RateLimit
+		limit := r.agent.state().Links[r.link.Name].RateLimit
 		r.mu.Lock()
 		if r.mu.rate.Rate = float64(max(limit, 0)); limit <= 0 {
 			r.mu.rate.Used, limit = 0, readsPerSecond*maxReadBytes

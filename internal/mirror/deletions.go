@@ -71,7 +71,7 @@ func bytesBelow(segments func(yield func(base, size int64) bool), offset int64) 
 
 // releaseStarts lets leaders delete up to these offsets, in the partitions that latest shows as being copied. It
 // ignores failures. While the topic is still mirrored, a later sync sends the offsets again.
-func (s *Service) releaseStarts(ctx context.Context, starts map[wire.TopicPartition]int64, latest plan.Reports) {
+func (m *Manager) releaseStarts(ctx context.Context, starts map[wire.TopicPartition]int64, latest plan.Reports) {
 	var limits []Offset
 	for tp, start := range starts {
 		if r := latest[tp]; r.Copying && start > r.Start { // otherwise its offsets were not sent
@@ -79,17 +79,17 @@ func (s *Service) releaseStarts(ctx context.Context, starts map[wire.TopicPartit
 		}
 	}
 	if len(limits) > 0 {
-		_, _ = askAll[struct{}](ctx, s, releaseCommand, split(limits)...)
+		_, _ = askAll[struct{}](ctx, m, releaseCommand, split(limits)...)
 	}
 }
 
 // serveRelease raises the log start offsets of the partitions that this broker copies towards the controller's
 // limits. It passes neither what followStart has allowed nor the high watermark.
-func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, error) {
-	current := s.state()
+func (a *Agent) serveRelease(_ context.Context, limits []Offset) ([]struct{}, error) {
+	current := a.state()
 	for _, limit := range limits {
 		t := current.Topics[limit.Topic]
-		r := s.runner(t.LinkID)
+		r := a.runners.get(t.LinkID)
 		if r == nil {
 			continue
 		}
@@ -104,11 +104,11 @@ func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, 
 // purged returns PartitionStatus.Purged: all of the report's expired offsets if Kafka Streams deleted them
 // after processing them, and otherwise 0. That depends on the source's group offsets, which only the
 // controller has.
-func (s *Service) purged(r plan.Report) int64 {
+func (m *Manager) purged(r plan.Report) int64 {
 	if r.GapEnd == 0 {
 		return 0
 	}
-	runner := s.runner(s.state().Topics[r.Topic].LinkID)
+	runner := m.runners.get(m.state().Topics[r.Topic].LinkID)
 	if runner == nil {
 		return 0
 	}

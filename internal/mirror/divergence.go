@@ -120,7 +120,7 @@ func (c *partitionCopy) historyAtRisk(ctx context.Context, reader Reader) (bool,
 	if !c.keepsHistory() {
 		return false, nil
 	}
-	expired, err := c.expiredHere(c.r.s.stamp(time.Now()))
+	expired, err := c.expiredHere(c.r.agent.stamp(time.Now()))
 	if err != nil {
 		return false, err
 	}

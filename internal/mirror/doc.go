@@ -10,6 +10,12 @@
 // A topic is mirroring, then finishing, then writable. It is finishing as soon as its link is
 // finished or gone, so one write ends a whole link, and any controller can complete the rest.
 //
+// # Parts
+//
+// The [Manager] works on the controller, and each broker's [Agent] on the partitions that it leads and the
+// groups that it coordinates. Neither calls the other: the manager sends commands (commands.go), to its own
+// broker too. A file has both ends of its commands. They share a view of the state, and the links' runners.
+//
 // # Goroutines
 //
 // Service.Run follows ZooKeeper. On the controller, a second goroutine acts on the leaders'

@@ -22,15 +22,15 @@ type exportedLink struct {
 }
 
 // Export returns the unfinished links to other clusters, with their secrets in the clear.
-func (s *Service) Export() ([]byte, error) {
-	current := s.state()
+func (m *Manager) Export() ([]byte, error) {
+	current := m.state()
 	var list []exportedLink
 	for _, name := range slices.Sorted(maps.Keys(current.Links)) {
 		link := current.Links[name]
 		if link.Finished || link.Kind != KafkaKind {
 			continue
 		}
-		secrets, err := link.DecodeSecrets(s.o.Broker.Config.Load())
+		secrets, err := link.DecodeSecrets(m.o.Broker.Config.Load())
 		if err != nil {
 			return nil, fmt.Errorf("link %s: %w", name, err)
 		}
@@ -45,27 +45,27 @@ func (s *Service) Export() ([]byte, error) {
 
 // Import adds exported links once their topics are restored. They are paused, and contact nobody
 // until they are resumed. Active controller only.
-func (s *Service) Import(ctx context.Context, data []byte) (names []string, err error) {
+func (m *Manager) Import(ctx context.Context, data []byte) (names []string, err error) {
 	var list []exportedLink
 	if err := json.Unmarshal(data, &list); err != nil {
 		return nil, err
 	}
-	if err := s.ready(ctx); err != nil {
+	if err := m.ready(ctx); err != nil {
 		return nil, err
 	}
 	for _, e := range list {
 		link := state.LinkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Reversed: e.Reversed,
 			RevokedACLs: e.RevokedACLs, Paused: true, Restored: true}
-		if err := link.SetSecrets(s.o.Broker.Config.Load(), e.Secrets); err != nil {
+		if err := link.SetSecrets(m.o.Broker.Config.Load(), e.Secrets); err != nil {
 			return names, err
 		}
 		restored := map[string]takeover{}
 		for name, sourceID := range e.Topics {
-			if t := s.state().Topics[name]; s.partitionCount(name, t) > 0 { // otherwise the restore has skipped it
+			if t := m.state().Topics[name]; m.partitionCount(name, t) > 0 { // otherwise the restore has skipped it
 				restored[name] = takeover{sourceID: sourceID, agreed: t.Copied}
 			}
 		}
-		if err := s.add(ctx, link, restored, true); err != nil { // the restore may have appended markers
+		if err := m.add(ctx, link, restored, true); err != nil { // the restore may have appended markers
 			return names, err
 		}
 		names = append(names, link.Name)

@@ -21,25 +21,25 @@ import (
 // copiedACLsCommand takes a cluster's id, and returns the hashes of the ACLs that links have copied from it.
 const copiedACLsCommand = "mirror.acls"
 
-func (s *Service) serveCopiedACLs(_ context.Context, cluster string) ([]uint64, error) {
-	return s.state().ACLsFrom(cluster, true), nil
+func (a *Agent) serveCopiedACLs(_ context.Context, cluster string) ([]uint64, error) {
+	return a.state().ACLsFrom(cluster, true), nil
 }
 
 // inheritACLs gives a link the Allows that finished links from its source own, and that still exist here. In
 // RevokedACLs it records the ACLs that the source has copied from here and that were removed here since, so that
 // the link does not copy such an Allow back (invariant 11). It does nothing without an authorizer.
-func (s *Service) inheritACLs(ctx context.Context, link *state.LinkNode, source Source) error {
+func (m *Manager) inheritACLs(ctx context.Context, link *state.LinkNode, source Source) error {
 	cluster, live := source.(Cluster)
-	if !live || s.o.Broker.Authorizer == nil {
+	if !live || m.o.Broker.Authorizer == nil {
 		return nil
 	}
-	here, err := listACLs(ctx, s.o.Broker.Local)
+	here, err := listACLs(ctx, m.o.Broker.Local)
 	if err != nil {
 		return fmt.Errorf("reading this cluster's ACLs: %w", err)
 	}
-	link.CopiedACLs = here.Allows(s.state().ACLsFrom(link.Cluster, false))
+	link.CopiedACLs = here.Allows(m.state().ACLsFrom(link.Cluster, false))
 	var copiedThere []uint64
-	err = command.Call(ctx, cluster.Request, copiedACLsCommand, s.o.Broker.ClusterID, &copiedThere)
+	err = command.Call(ctx, cluster.Request, copiedACLsCommand, m.o.Broker.ClusterID, &copiedThere)
 	recordsNone := errors.Is(err, command.ErrUnsupported) // the source is Kafka
 	if err != nil && !recordsNone && link.ACLs {
 		return fmt.Errorf("asking the source which ACLs it has copied: %w", err)
@@ -60,12 +60,12 @@ func (t takeover) nextOverrides(broker *config.Broker, source SourceConfigs) (ov
 }
 
 // warnOfConfigs names the configs that a takeover is about to change, since nothing keeps their old values.
-func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[string]takeover) (warnings []string) {
+func (m *Manager) warnOfConfigs(ctx context.Context, source Source, topics map[string]takeover) (warnings []string) {
 	if len(topics) == 0 {
 		return nil
 	}
 
-	broker := s.o.Broker.Config.Load()
+	broker := m.o.Broker.Config.Load()
 	read, err := source.Configs(ctx, slices.Sorted(maps.Keys(topics)))
 	if err != nil {
 		warnings = append(warnings, "the source's configs may replace those of some topics, and could not be compared: "+err.Error())

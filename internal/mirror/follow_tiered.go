@@ -17,21 +17,21 @@ import (
 // checkLocalTails rejects a takeover in which a tiered topic agrees with its source only below its local
 // records, since records that are only remote cannot be set aside. If it is safe to delete the topic and copy it
 // again, the error lists the steps. The check also fails if a leader of a tiered topic does not respond.
-func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, source Source, topics map[string]takeover) error {
+func (m *Manager) checkLocalTails(ctx context.Context, link state.LinkNode, source Source, topics map[string]takeover) error {
 	var tiered []namedTopic
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		if local := s.o.Broker.Metadata.Topic(name); local != nil && compare.IsTiered(topics[name].overrides) {
+		if local := m.o.Broker.Metadata.Topic(name); local != nil && compare.IsTiered(topics[name].overrides) {
 			tiered = append(tiered, namedTopic{name, state.TopicID(local.ID)})
 		}
 	}
 
-	leaders := s.bounds(ctx, tiered)
+	leaders := m.bounds(ctx, tiered)
 	var rejected []compare.CopyAgain
 	var partitions []wire.TopicPartition
 	var names []string
 	for _, t := range tiered {
 		again := compare.CopyAgain{Link: link.Link, Topic: t.Name, Purpose: "To follow the source"}
-		all := s.partitionsOf(t.Name, state.TopicNode{ID: t.ID})
+		all := m.partitionsOf(t.Name, state.TopicNode{ID: t.ID})
 		isRemote := false
 		for _, tp := range all {
 			r, reported := leaders[tp]
@@ -56,7 +56,7 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 	}
 
 	// The steps would not save what is written after this, and this may be the wrong cluster.
-	if err := s.checkNoWrites(ctx, tiered); err != nil {
+	if err := m.checkNoWrites(ctx, tiered); err != nil {
 		return err
 	}
 
@@ -72,11 +72,11 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 
 	for i, again := range rejected {
 		// Restoring the present overrides would undo a retention that was extended at the source.
-		rejected[i].Configs, _ = topics[again.Topic].nextOverrides(s.o.Broker.Config.Load(), configs[again.Topic])
+		rejected[i].Configs, _ = topics[again.Topic].nextOverrides(m.o.Broker.Config.Load(), configs[again.Topic])
 	}
 
 	text += ". If the clients use the source, copy it again:"
-	running := s.state().Links[link.Name].ID == link.ID
+	running := m.state().Links[link.Name].ID == link.ID
 	for i, step := range compare.StepsToFollow(rejected, running) {
 		// The mirror command adds the options with which it was called.
 		text += fmt.Sprintf("\n  %d. %s\n       %s", i+1, step.Text, step.CommandLine(problem.Connection{}))

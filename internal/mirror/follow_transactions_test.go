@@ -20,7 +20,7 @@ func TestCommitsAreRejectedOnlyWhileATopicFollows(t *testing.T) {
 		"of a finished link":    {topic: state.TopicNode{State: Mirroring}, link: state.LinkNode{Finished: true}},
 		"writable":              {topic: state.TopicNode{State: Finished}},
 	} {
-		s := &Service{o: Options{Broker: &Broker{Metadata: metadata.New()}}}
+		s := &Agent{view: &view{o: Options{Broker: &Broker{Metadata: metadata.New()}}}}
 		current := state.NewTree()
 		current.Topics["t"] = c.topic
 		current.Links[c.topic.Link] = c.link

@@ -24,10 +24,10 @@ const (
 
 // checkNoWrites returns an error if a leader sees a producer write to one of the topics within writesWindow.
 // It ignores the topic of schemas, and leaders that do not respond.
-func (s *Service) checkNoWrites(ctx context.Context, topics []namedTopic) error {
+func (m *Manager) checkNoWrites(ctx context.Context, topics []namedTopic) error {
 	topics = omit(topics, func(t namedTopic) bool { return t.Name == wire.SchemasTopic }) // the registry writes by itself
 	// A leader that does not respond must not prevent a failback.
-	written, _ := askAll[string](ctx, s, writesCommand, split(topics)...)
+	written, _ := askAll[string](ctx, m, writesCommand, split(topics)...)
 	if len(written) == 0 {
 		return nil
 	}
@@ -37,10 +37,10 @@ func (s *Service) checkNoWrites(ctx context.Context, topics []namedTopic) error 
 }
 
 // serveWrites returns the topics of which a partition led here gets records within writesWindow.
-func (s *Service) serveWrites(ctx context.Context, topics []namedTopic) (written []string, err error) {
+func (a *Agent) serveWrites(ctx context.Context, topics []namedTopic) (written []string, err error) {
 	ends := map[*storage.Log]int64{}
 	for _, t := range topics {
-		for _, p := range s.led(t.Name, state.TopicNode{ID: t.ID}) {
+		for _, p := range a.led(t.Name, state.TopicNode{ID: t.ID}) {
 			ends[p.Log()] = p.Log().EndOffset()
 		}
 	}

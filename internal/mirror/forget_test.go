@@ -20,7 +20,7 @@ func TestALinkForgetsOnlyTheTopicsThatNeitherClusterHas(t *testing.T) {
 		{"the source hides it", func(w *aclWorld) { w.source.topics[topic] = SourceTopic{Err: wire.TopicAuthorizationFailed} }, true},
 		{"the source does not respond", func(w *aclWorld) { w.source.topicsFail = true }, true},
 		{"only the cache lacks it", func(w *aclWorld) {
-			must(w.t, w.runner.s.store.zk.EnsurePaths(w.t.Context(), znode.TopicPath(topic)))
+			must(w.t, w.runner.manager.store.zk.EnsurePaths(w.t.Context(), znode.TopicPath(topic)))
 		}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestALinkForgetsOnlyTheTopicsThatNeitherClusterHas(t *testing.T) {
 			if err := w.runner.forgetGone(t.Context(), &findings{}); (err != nil) != w.source.topicsFail {
 				t.Errorf("error = %v, want one only if the source fails", err)
 			}
-			if _, kept := w.runner.s.state().Topics[topic]; kept != c.kept {
+			if _, kept := w.runner.manager.state().Topics[topic]; kept != c.kept {
 				t.Errorf("the znode is kept = %t, want %t", kept, c.kept)
 			}
 		})

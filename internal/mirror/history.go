@@ -21,18 +21,18 @@ const expiryInterval = 10 * time.Second
 // grows reports whether a topic that keeps its history grows without limit. That is so if it holds records that
 // the source has deleted although the source's retention is unlimited. An application has then deleted them, and
 // the link has lifted this topic's retention too.
-func (s *Service) grows(name string, t state.TopicNode, all plan.Reports) bool {
+func (m *Manager) grows(name string, t state.TopicNode, all plan.Reports) bool {
 	unlimited := func(key string) bool { return strings.HasPrefix(t.Configs[key], "-") }
 	if !unlimited("retention.ms") || !unlimited("retention.bytes") {
 		return false
 	}
-	return slices.ContainsFunc(s.partitionsOf(name, t), func(tp wire.TopicPartition) bool {
+	return slices.ContainsFunc(m.partitionsOf(name, t), func(tp wire.TopicPartition) bool {
 		return all[tp].Copying && all[tp].SourceStart > all[tp].Start
 	})
 }
 
 func (c *partitionCopy) keepsHistory() bool {
-	return c.r.s.state().Topics[c.Topic].KeepsHistory() && !c.empty()
+	return c.r.agent.state().Topics[c.Topic].KeepsHistory() && !c.empty()
 }
 
 // expiredHere returns the offset below which this topic's own retention keeps nothing. That is 0 if the topic

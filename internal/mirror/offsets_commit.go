@@ -52,8 +52,8 @@ type commitResult struct {
 
 // serveCommit commits copied offsets at their coordinator, once its state is as new as the controller's. A
 // group's failure goes into its result, and does not stop the other groups.
-func (s *Service) serveCommit(ctx context.Context, request commitRequest) (results []commitResult, err error) {
-	if err := s.catchUp(ctx, request.Zxid); err != nil {
+func (a *Agent) serveCommit(ctx context.Context, request commitRequest) (results []commitResult, err error) {
+	if err := a.catchUp(ctx, request.Zxid); err != nil {
 		return nil, err
 	}
 	for _, g := range request.Groups {
@@ -61,7 +61,7 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 		if wrongStarts || len(g.Previous) != len(g.Offsets) {
 			return nil, wire.InvalidRequest
 		}
-		results = append(results, s.commitCopy(ctx, g, request.Recorded && !g.Share, request.Failover))
+		results = append(results, a.commitCopy(ctx, g, request.Recorded && !g.Share, request.Failover))
 	}
 	return results, nil
 }
@@ -69,9 +69,9 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 // commitCopy applies plan.DecideCopies to one group, after replaceShares, and returns the remaining differences
 // from the source's safe offsets. A group that still has members by then keeps its offsets (invariant 5), and
 // counts as Active only if the copy would have replaced some.
-func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, failover bool) commitResult {
+func (a *Agent) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, failover bool) commitResult {
 	result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets)}
-	if err := s.replaceShares(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
+	if err := a.replaceShares(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
 		result.Blocked = true
 	} else if err != nil {
 		result.Error = err.Error()
@@ -80,13 +80,13 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 
 	var decided plan.CopyPlan
 	active := false
-	err := s.editOffsets(ctx, g.Group, func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
+	err := a.editOffsets(ctx, g.Group, func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
 		decided = plan.DecideCopies(g, committed, recorded)
 		active = hasMembers
 		if active {
 			return nil
 		}
-		return slices.Concat(decided.Changes, s.missingShareOffsets(g.Group, committed))
+		return slices.Concat(decided.Changes, a.missingShareOffsets(g.Group, committed))
 	})
 
 	switch {
@@ -106,13 +106,13 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 // broker coordinates (plan.DecideTakeover). It includes consumer groups with members, because the consumers of a
 // drill remain members for a while after they were killed. It skips topics that are not mirroring, paused or going
 // back to a recovery point. It also skips share groups with members, which must not delay a truncation.
-func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, error) {
-	groups, err := s.localGroups(ctx)
+func (a *Agent) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, error) {
+	groups, err := a.localGroups(ctx)
 	for _, g := range groups {
 		edit := func(committed plan.LocalOffsets, _ bool) []group.StoredOffset {
 			return plan.DecideTakeover(committed, limits)
 		}
-		err := s.editOffsetsIn(ctx, g, edit, func(now State, t state.TopicNode) bool { return isCopied(now, t) || t.Rewind })
+		err := a.editOffsetsIn(ctx, g, edit, func(now State, t state.TopicNode) bool { return isCopied(now, t) || t.Rewind })
 		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // see offsets_shares.go and rewind_shares.go
 			return nil, fmt.Errorf("group %s: %w", g.Name, err)
 		}
@@ -121,8 +121,8 @@ func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, 
 }
 
 // localGroups returns the groups that this broker coordinates, without offsets.
-func (s *Service) localGroups(ctx context.Context) ([]Group, error) {
-	return listGroups(ctx, s.o.Broker.Local)
+func (a *Agent) localGroups(ctx context.Context) ([]Group, error) {
+	return listGroups(ctx, a.o.Broker.Local)
 }
 
 // listGroups returns the groups that one broker coordinates, without offsets.
@@ -142,26 +142,26 @@ func listGroups(ctx context.Context, send command.Sender) (groups []Group, err e
 // editOffsets calls edit with a group's offsets, and stores the changes that concern mirroring or paused
 // topics. A share group has no origins, and edit is never told of its members: a change then fails with
 // wire.NonEmptyGroup. After any other error, edit may still be running.
-func (s *Service) editOffsets(ctx context.Context, g Group, edit group.OffsetEditor) error {
-	return s.editOffsetsIn(ctx, g, edit, isCopied)
+func (a *Agent) editOffsets(ctx context.Context, g Group, edit group.OffsetEditor) error {
+	return a.editOffsetsIn(ctx, g, edit, isCopied)
 }
 
 func isCopied(now State, _ state.TopicNode) bool { return now == Mirroring || now == Paused }
 
 // editOffsetsIn is like editOffsets, but keeps only the changes in topics that allowed accepts. It checks
 // each topic's state at the moment when edit is called.
-func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetEditor, allowed func(State, state.TopicNode) bool) error {
+func (a *Agent) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetEditor, allowed func(State, state.TopicNode) bool) error {
 	editMirrored := func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
-		current := s.state()
+		current := a.state()
 		return slices.DeleteFunc(edit(committed, hasMembers), func(c group.StoredOffset) bool {
 			t := current.Topics[c.Topic]
 			return !allowed(current.StateOf(t), t)
 		})
 	}
 	if !g.Share {
-		return s.o.Broker.EditOffsets(ctx, g.Name, editMirrored)
+		return a.o.Broker.EditOffsets(ctx, g.Name, editMirrored)
 	}
-	fetched, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
+	fetched, err := FetchOffsets(ctx, a.o.Broker.Local, g.Name, true)
 	if err != nil {
 		return err
 	}
@@ -176,18 +176,18 @@ func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetE
 	if len(changes) == 0 {
 		return nil
 	}
-	return s.commitShare(ctx, g.Name, changes)
+	return a.commitShare(ctx, g.Name, changes)
 }
 
 // commitShare sets start offsets of a share group that this broker coordinates, and returns the first error of
 // the group or of a partition.
-func (s *Service) commitShare(ctx context.Context, name string, changes []group.StoredOffset) error {
+func (a *Agent) commitShare(ctx context.Context, name string, changes []group.StoredOffset) error {
 	request := &kmsg.AlterShareGroupOffsetsRequest{GroupID: name}
 	for _, o := range changes {
 		request.Topics = append(request.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Topic,
 			Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: o.Partition, StartOffset: o.Offset}}})
 	}
-	response, err := local[*kmsg.AlterShareGroupOffsetsResponse](ctx, s, request)
+	response, err := local[*kmsg.AlterShareGroupOffsetsResponse](ctx, a.o.Broker, request)
 	if err != nil {
 		return err
 	}

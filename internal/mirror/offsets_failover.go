@@ -31,11 +31,11 @@ type offsetFailover struct {
 
 // failOverOffsets gives the groups their last offsets in the sorted topics. A failure is listed, and stops
 // nothing. point is nil unless the topics go back to it.
-func (s *Service) failOverOffsets(ctx context.Context, link state.LinkNode, topics []string, reports plan.Reports,
+func (m *Manager) failOverOffsets(ctx context.Context, link state.LinkNode, topics []string, reports plan.Reports,
 	point *plan.RecoveryPoint) *offsetFailover {
 	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
 	defer cancel()
-	x := &offsetFailover{topics: topics, after: *s.findingsOf(link)}
+	x := &offsetFailover{topics: topics, after: *m.findingsOf(link)}
 	x.Failover = plan.Failover{Truncated: link.Truncated, Reports: reports.Of(topics), Safe: map[plan.GroupPartition]Offset{}}
 	if point != nil {
 		x.AtPoint = point.Offsets(func(string) bool { return true })
@@ -43,20 +43,20 @@ func (s *Service) failOverOffsets(ctx context.Context, link state.LinkNode, topi
 	x.SourceGroups = x.AtPoint.Groups()
 
 	// The end of a truncation would have made these partitions' offsets replaceable.
-	_, clampErr := askAll[struct{}](ctx, s, clampCommand, split(x.truncatingEnds())...)
+	_, clampErr := askAll[struct{}](ctx, m, clampCommand, split(x.truncatingEnds())...)
 	var copyErr error
-	if r := s.runner(link.ID); r != nil {
+	if r := m.runners.get(link.ID); r != nil {
 		copyErr = x.copyLast(ctx, r, reports)
 	}
-	groups, listErr := s.linkedGroups(ctx, link.ID)
-	editErr := x.apply(ctx, s, groups)
+	groups, listErr := m.linkedGroups(ctx, link.ID)
+	editErr := x.apply(ctx, m, groups)
 	if err := cmp.Or(clampErr, copyErr, listErr, editErr); err != nil {
 		x.name("", "some may lack offsets here: "+err.Error(), topics...)
 	}
 	x.named = state.SortOmissions(x.named)
 	if len(x.named) > 0 {
 		inexact := compare.Claim(x.named, nil, topics, false).Groups
-		s.log.Warn("groups have no safe offsets at the failover", "link", link.Name, "groups", joinSome(slices.Sorted(maps.Keys(inexact))))
+		m.log.Warn("groups have no safe offsets at the failover", "link", link.Name, "groups", joinSome(slices.Sorted(maps.Keys(inexact))))
 	}
 	return x
 }
@@ -95,11 +95,11 @@ func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Repor
 		}
 	}
 
-	outcome, err := r.copyOffsets(ctx, offsets, check, slices.ContainsFunc(x.topics, r.s.state().HasReplaceableShares))
+	outcome, err := r.copyOffsets(ctx, offsets, check, slices.ContainsFunc(x.topics, r.manager.state().HasReplaceableShares))
 	for _, name := range outcome.atStart {
 		x.name(name, restartedAtStart, x.topics...)
 	}
-	for _, name := range unreplacedShares(r.s.state(), offsets.queue.Latest, x.topics, outcome) {
+	for _, name := range unreplacedShares(r.manager.state(), offsets.queue.Latest, x.topics, outcome) {
 		x.name(name, compare.MaySkip, x.topics...)
 	}
 	for name, failure := range outcome.failed {
@@ -121,7 +121,7 @@ func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Repor
 // apply carries out plan.Failover.Decide for the consumer groups, except that it leaves the offsets of a
 // recovery point to rewindGroups. It names the groups that may repeat or skip work, and drops from x.after the
 // differences that are replaced even if the group has members.
-func (x *offsetFailover) apply(ctx context.Context, s *Service, groups []plan.LocalGroup) error {
+func (x *offsetFailover) apply(ctx context.Context, m *Manager, groups []plan.LocalGroup) error {
 	edits := map[int32][]offsetEdit{}
 	replaced := map[plan.GroupPartition]bool{}
 	for _, g := range groups {
@@ -153,7 +153,7 @@ func (x *offsetFailover) apply(ctx context.Context, s *Service, groups []plan.Lo
 		}
 	}
 
-	if err := s.sendEdits(ctx, edits); err != nil {
+	if err := m.sendEdits(ctx, edits); err != nil {
 		return err
 	}
 

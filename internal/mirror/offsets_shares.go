@@ -20,8 +20,8 @@ import (
 
 // markShares sets ReplaceableShares on those of the topics that a link has taken over. It marks none if the
 // cluster has no topic of share state.
-func (s *Service) markShares(next *state.Tree, topics []string) {
-	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
+func (m *Manager) markShares(next *state.Tree, topics []string) {
+	if m.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
 		return
 	}
 	for _, name := range topics {
@@ -36,24 +36,24 @@ const linkedSharesCommand = "mirror.shares"
 
 // linkedShares returns the share groups that have offsets in topics which a link still copies. With an error it
 // may return some.
-func (s *Service) linkedShares(ctx context.Context, linkID string) ([]Group, error) {
-	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil {
+func (m *Manager) linkedShares(ctx context.Context, linkID string) ([]Group, error) {
+	if m.o.Broker.Metadata.Topic(topicname.ShareState) == nil {
 		return nil, nil
 	}
-	groups, err := askAll[Group](ctx, s, linkedSharesCommand, linkID)
-	return groups, cmp.Or(err, s.checkCoordinators())
+	groups, err := askAll[Group](ctx, m, linkedSharesCommand, linkID)
+	return groups, cmp.Or(err, m.checkCoordinators())
 }
 
 // serveLinkedShares returns the share groups that this broker coordinates and that have offsets in topics
 // which the link still copies.
-func (s *Service) serveLinkedShares(ctx context.Context, linkID string) (list []Group, err error) {
-	groups, err := s.localGroups(ctx)
+func (a *Agent) serveLinkedShares(ctx context.Context, linkID string) (list []Group, err error) {
+	groups, err := a.localGroups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	current := s.state()
+	current := a.state()
 	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return !g.Share }) {
-		offsets, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
+		offsets, err := FetchOffsets(ctx, a.o.Broker.Local, g.Name, true)
 		if err != nil {
 			return nil, err
 		}
@@ -73,7 +73,7 @@ func (s *Service) serveLinkedShares(ctx context.Context, linkID string) (list []
 // and the comparison has found no other that needs a reset. The mark stays while a partition of the topic is
 // truncating, or if the groups of either cluster could not all be read.
 func (r *runner) unmarkShares(ctx context.Context, f *findings) error {
-	current := r.s.state()
+	current := r.manager.state()
 	done := map[string]bool{}
 	for name := range f.topics {
 		if current.HasReplaceableShares(name) && !compare.HasLeftoverShares(f.omissions, name) {
@@ -95,7 +95,7 @@ func (r *runner) unmarkShares(ctx context.Context, f *findings) error {
 	if len(done) == 0 || !f.allGroups || !f.read.here.Shares.Known {
 		return nil
 	}
-	return r.s.store.update(ctx, func(next *state.Tree) error {
+	return r.manager.store.update(ctx, func(next *state.Tree) error {
 		for name := range done {
 			if t := next.Topics[name]; t.LinkID == r.link.ID {
 				t.ReplaceableShares = false
@@ -124,12 +124,12 @@ func unreplacedShares(s *state.Tree, offsets plan.GroupOffsets, topics []string,
 // replaceShares applies plan.DecideShares at a share group's coordinator, in the topics that are marked with
 // ReplaceableShares. If an offset must change and the group has members, it fails with wire.NonEmptyGroup. A
 // failover instead removes them and tries once more, since those of a drill outlast their processes.
-func (s *Service) replaceShares(ctx context.Context, g plan.GroupCopy, failover bool) error {
-	replaceable := func(topic string) bool { return s.state().HasReplaceableShares(topic) }
+func (a *Agent) replaceShares(ctx context.Context, g plan.GroupCopy, failover bool) error {
+	replaceable := func(topic string) bool { return a.state().HasReplaceableShares(topic) }
 	if !g.Share || !slices.ContainsFunc(g.Offsets, func(o Offset) bool { return replaceable(o.Topic) }) {
 		return nil
 	}
-	committed, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
+	committed, err := FetchOffsets(ctx, a.o.Broker.Local, g.Name, true)
 	if err != nil {
 		return err
 	}
@@ -137,18 +137,18 @@ func (s *Service) replaceShares(ctx context.Context, g plan.GroupCopy, failover 
 	if len(changes) == 0 {
 		return nil
 	}
-	err = s.commitShare(ctx, g.Name, changes)
+	err = a.commitShare(ctx, g.Name, changes)
 	if !failover || !errors.Is(err, wire.NonEmptyGroup) {
 		return err
 	}
-	return s.forceShare(ctx, g.Name, changes)
+	return a.forceShare(ctx, g.Name, changes)
 }
 
 // forceShare is commitShare for a failover, and removes the group's members. A member that still runs joins again.
-func (s *Service) forceShare(ctx context.Context, name string, offsets []group.StoredOffset) error {
+func (a *Agent) forceShare(ctx context.Context, name string, offsets []group.StoredOffset) error {
 	var changes []group.ShareChange
 	for _, o := range offsets {
-		topic := s.o.Broker.Metadata.Topic(o.Topic)
+		topic := a.o.Broker.Metadata.Topic(o.Topic)
 		if topic == nil {
 			return wire.UnknownTopicOrPartition
 		}
@@ -157,13 +157,13 @@ func (s *Service) forceShare(ctx context.Context, name string, offsets []group.S
 
 	// The coordinator needs the changes of a topic to be adjacent.
 	slices.SortFunc(changes, func(a, b group.ShareChange) int { return cmp.Compare(a.Name, b.Name) })
-	return s.o.Broker.ForceOffsets(ctx, name, changes)
+	return a.o.Broker.ForceOffsets(ctx, name, changes)
 }
 
 // missingShareOffsets returns offset 0 for the partitions of a share group's topics in which neither g nor
 // committed has an offset. Such a partition may have been added after the group's last heartbeat, or after its
 // offsets were read. Here it is as old as its topic, so share.auto.offset.reset=latest would skip its records.
-func (s *Service) missingShareOffsets(g Group, committed plan.LocalOffsets) (changes []group.StoredOffset) {
+func (a *Agent) missingShareOffsets(g Group, committed plan.LocalOffsets) (changes []group.StoredOffset) {
 	if !g.Share {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (s *Service) missingShareOffsets(g Group, committed plan.LocalOffsets) (cha
 	slices.Sort(names)
 
 	for _, name := range slices.Compact(names) {
-		topic := s.o.Broker.Metadata.Topic(name)
+		topic := a.o.Broker.Metadata.Topic(name)
 		if topic == nil {
 			continue
 		}

@@ -63,10 +63,10 @@ func (f *findings) awaitsCut() bool {
 // resting reports whether the next sync can wait. New records or an operator's change end the wait.
 func (r *runner) resting(ctx context.Context) bool {
 	f := r.findings.Load()
-	if !time.Now().Before(f.idleUntil) || r.s.state().Zxid != f.zxid {
+	if !time.Now().Before(f.idleUntil) || r.manager.state().Zxid != f.zxid {
 		return false
 	}
-	return sameProgress(f.reports, r.s.reports(ctx, reportRequest{LinkID: r.link.ID})) && r.sameCut(ctx, f)
+	return sameProgress(f.reports, r.manager.reports(ctx, reportRequest{LinkID: r.link.ID})) && r.sameCut(ctx, f)
 }
 
 // sameCut reports whether the source's latest cut has the content that the last sync saw. It is true for a link
@@ -98,11 +98,11 @@ func (r *runner) readConfigs(ctx context.Context, source Source, f *findings) er
 		old = sourceConfigs{since: time.Now()}
 	}
 	f.configs = sourceConfigs{byTopic: map[string]SourceConfigs{}, since: old.since}
-	current := r.s.state()
+	current := r.manager.state()
 	var unread []string
 	for _, name := range slices.Sorted(maps.Keys(f.topics)) {
 		configs, known := old.byTopic[name]
-		if known && r.s.partitionCount(name, current.Topics[name]) > 0 {
+		if known && r.manager.partitionCount(name, current.Topics[name]) > 0 {
 			f.configs.byTopic[name] = configs
 		} else {
 			unread = append(unread, name)

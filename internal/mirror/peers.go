@@ -28,20 +28,20 @@ func split[T any](list []T) [][]T {
 }
 
 // askAll is askEach with the same requests for every broker.
-func askAll[Out, In any](ctx context.Context, s *Service, name string, requests ...In) ([]Out, error) {
-	return askEach[Out](ctx, s, name, func(int32) []In { return requests })
+func askAll[Out, In any](ctx context.Context, m *Manager, name string, requests ...In) ([]Out, error) {
+	return askEach[Out](ctx, m, name, func(int32) []In { return requests })
 }
 
 // askEach sends each live broker its requests until one fails, and returns the responses that came.
-func askEach[Out, In any](ctx context.Context, s *Service, name string, in func(broker int32) []In) ([]Out, error) {
-	brokers := s.o.Brokers()
+func askEach[Out, In any](ctx context.Context, m *Manager, name string, in func(broker int32) []In) ([]Out, error) {
+	brokers := m.o.Brokers()
 	outs, errs := make([][]Out, len(brokers)), make([]error, len(brokers))
 	var calls sync.WaitGroup
 	for i, broker := range brokers {
 		send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 			ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 			defer cancel()
-			return s.o.Send(ctx, broker, r)
+			return m.o.Send(ctx, broker, r)
 		}
 		calls.Go(func() {
 			for _, request := range in(broker) {

@@ -33,22 +33,22 @@ func pointPath(linkID string) string {
 }
 
 // point returns a link's point as this broker last read it, or nil.
-func (s *Service) point(linkID string) *plan.RecoveryPoint {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.points[linkID]
+func (v *view) point(linkID string) *plan.RecoveryPoint {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.mu.points[linkID]
 }
 
 // loadPoint reads a link's point if it has changed. It returns nil if there is none.
-func (s *Service) loadPoint(ctx context.Context, linkID string) (*plan.RecoveryPoint, error) {
-	stat, exists, err := s.store.zk.Exists(ctx, pointPath(linkID))
+func (v *view) loadPoint(ctx context.Context, linkID string) (*plan.RecoveryPoint, error) {
+	stat, exists, err := v.store.zk.Exists(ctx, pointPath(linkID))
 	if err != nil || !exists {
 		return nil, err
 	}
-	if known := s.point(linkID); known != nil && known.Zxid >= stat.Mzxid {
+	if known := v.point(linkID); known != nil && known.Zxid >= stat.Mzxid {
 		return known, nil
 	}
-	data, stat, err := s.store.zk.Get(ctx, pointPath(linkID))
+	data, stat, err := v.store.zk.Get(ctx, pointPath(linkID))
 	if err != nil {
 		return nil, err
 	}
@@ -57,22 +57,22 @@ func (s *Service) loadPoint(ctx context.Context, linkID string) (*plan.RecoveryP
 		return nil, fmt.Errorf("znode %s is malformed; delete it: %w", pointPath(linkID), err)
 	}
 	point.Zxid = stat.Mzxid
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if known := s.mu.points[linkID]; known == nil || known.Zxid < point.Zxid {
-		s.mu.points[linkID] = point
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if known := v.mu.points[linkID]; known == nil || known.Zxid < point.Zxid {
+		v.mu.points[linkID] = point
 	}
 	return point, nil
 }
 
 // savePoint stores a link's recovery point. It fails with a conflict if the state has changed since basis, so
 // a sync cannot replace the point after a failover has marked topics to go back to it.
-func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID string, point *plan.RecoveryPoint) error {
+func (m *Manager) savePoint(ctx context.Context, basis *state.Tree, linkID string, point *plan.RecoveryPoint) error {
 	data, err := point.Encode(maxTransaction)
 	if err != nil {
 		return err
 	}
-	zk := s.store.zk
+	zk := m.store.zk
 	unchanged := zookeeper.CheckOp(znode.Mirror, basis.Version)
 	_, err = zk.Multi(ctx, unchanged, zookeeper.SetOp(pointPath(linkID), data, zookeeper.AnyVersion))
 	if errors.Is(err, jute.ErrNoNode) {
@@ -82,29 +82,29 @@ func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID strin
 		_, err = zk.Multi(ctx, unchanged, zookeeper.CreateOp(pointPath(linkID), data, zookeeper.Persistent))
 	}
 	if err == nil {
-		_, err = s.loadPoint(ctx, linkID)
+		_, err = m.loadPoint(ctx, linkID)
 	}
 	return err
 }
 
 // refreshPoints reloads the recovery points that are still needed, so that CleanupLimit advances, and drops
 // the others from memory. It ignores errors, because an old point only keeps compaction further behind.
-func (s *Service) refreshPoints(current *state.Tree) {
-	ctx, cancel := context.WithTimeout(s.ctx, peerTimeout)
+func (v *view) refreshPoints(current *state.Tree) {
+	ctx, cancel := context.WithTimeout(v.ctx, peerTimeout)
 	defer cancel()
 	needed := current.LinksWithPoints()
 	for id := range needed {
-		_, _ = s.loadPoint(ctx, id)
+		_, _ = v.loadPoint(ctx, id)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.mu.points, func(id string, _ *plan.RecoveryPoint) bool { return !needed[id] })
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	maps.DeleteFunc(v.mu.points, func(id string, _ *plan.RecoveryPoint) bool { return !needed[id] })
 }
 
 // forgetPoints deletes the znodes of the recovery points that neither an unfinished consistent link nor a
 // topic that is going back needs. A deletion fails if the state has changed since current.
-func (s *Service) forgetPoints(ctx context.Context, current *state.Tree) error {
-	names, _, err := s.store.zk.Children(ctx, znode.MirrorPoints)
+func (m *Manager) forgetPoints(ctx context.Context, current *state.Tree) error {
+	names, _, err := m.store.zk.Children(ctx, znode.MirrorPoints)
 	if errors.Is(err, jute.ErrNoNode) {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (s *Service) forgetPoints(ctx context.Context, current *state.Tree) error {
 	}
 	for _, name := range names {
 		if err == nil && !needed[name] {
-			_, err = s.store.zk.Multi(ctx, zookeeper.CheckOp(znode.Mirror, current.Version),
+			_, err = m.store.zk.Multi(ctx, zookeeper.CheckOp(znode.Mirror, current.Version),
 				zookeeper.DeleteOp(znode.MirrorPoints+"/"+name, zookeeper.AnyVersion))
 		}
 	}
@@ -123,8 +123,8 @@ func (s *Service) forgetPoints(ctx context.Context, current *state.Tree) error {
 
 // CleanupLimit returns the offset from which a log must be neither compacted nor tiered, because a
 // failover may set those records aside. It is for every replica, and does no I/O.
-func (s *Service) CleanupLimit(log *storage.Log) int64 {
-	current := s.state()
+func (a *Agent) CleanupLimit(log *storage.Log) int64 {
+	current := a.state()
 	tp := log.Partition()
 	t, mirrored := current.Topics[tp.Topic]
 	if !mirrored || t.State == Finished || t.ID != state.TopicID(log.TopicID()) {
@@ -135,7 +135,7 @@ func (s *Service) CleanupLimit(log *storage.Log) int64 {
 	if !mayGoBack || tp.Topic == wire.SchemasTopic {
 		return math.MaxInt64
 	}
-	point := s.point(t.LinkID)
+	point := a.point(t.LinkID)
 	switch {
 	case point == nil:
 		return 0

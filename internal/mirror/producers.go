@@ -27,9 +27,9 @@ const (
 )
 
 // moveProducerIDs makes new blocks begin after the result of to, which gets the end of the last reserved block, or -1.
-func (s *Service) moveProducerIDs(ctx context.Context, to func(last int64) int64) error {
+func (m *Manager) moveProducerIDs(ctx context.Context, to func(last int64) int64) error {
 	for {
-		data, stat, err := s.o.Broker.ZooKeeper.Get(ctx, znode.ProducerIDBlock)
+		data, stat, err := m.o.Broker.ZooKeeper.Get(ctx, znode.ProducerIDBlock)
 		block := znode.ProducerIDs{End: -1}
 		if err == nil && len(data) > 0 {
 			block, err = znode.DecodeProducerIDs(data)
@@ -41,17 +41,17 @@ func (s *Service) moveProducerIDs(ctx context.Context, to func(last int64) int64
 		if last <= block.End {
 			return nil
 		}
-		block = znode.ProducerIDs{Broker: s.o.Broker.ID, Start: last - znode.ProducerIDBlockSize + 1, End: last}
-		if _, err := s.o.Broker.ZooKeeper.Set(ctx, znode.ProducerIDBlock, block.Encode(), stat.Version); !isConflict(err) {
+		block = znode.ProducerIDs{Broker: m.o.Broker.ID, Start: last - znode.ProducerIDBlockSize + 1, End: last}
+		if _, err := m.o.Broker.ZooKeeper.Set(ctx, znode.ProducerIDBlock, block.Encode(), stat.Version); !isConflict(err) {
 			return err
 		}
 	}
 }
 
 // chooseProducerIDs gives the cluster a range of its own if it has issued no id.
-func (s *Service) chooseProducerIDs(ctx context.Context) error {
+func (m *Manager) chooseProducerIDs(ctx context.Context) error {
 	first, unused := (1+rand.Int64N(idRanges))*2*idRange, false
-	err := s.moveProducerIDs(ctx, func(last int64) int64 {
+	err := m.moveProducerIDs(ctx, func(last int64) int64 {
 		if unused = last < 0; unused {
 			return first
 		}
@@ -60,7 +60,7 @@ func (s *Service) chooseProducerIDs(ctx context.Context) error {
 	if err != nil || !unused {
 		return err
 	}
-	return s.store.update(ctx, func(next *state.Tree) error {
+	return m.store.update(ctx, func(next *state.Tree) error {
 		next.Root.FirstProducerID = first
 		return nil
 	})
@@ -70,9 +70,9 @@ func (s *Service) chooseProducerIDs(ctx context.Context) error {
 // unless it is within a range of its own. In that case it also moves future blocks past maxCopied, since the
 // copied producers may move here without a restart. It ignores a maxCopied in the upper half of the positive
 // int64 values.
-func (s *Service) avoidProducerIDs(ctx context.Context, maxCopied int64) (collide bool, err error) {
-	first := s.state().Root.FirstProducerID
-	err = s.moveProducerIDs(ctx, func(last int64) int64 {
+func (m *Manager) avoidProducerIDs(ctx context.Context, maxCopied int64) (collide bool, err error) {
+	first := m.state().Root.FirstProducerID
+	err = m.moveProducerIDs(ctx, func(last int64) int64 {
 		collide = first == 0 || last < first || last >= first+idRange
 		if collide && maxCopied > last && maxCopied < math.MaxInt64/2 {
 			return maxCopied + idRange // beyond the source's range, if it has one

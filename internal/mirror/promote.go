@@ -47,16 +47,16 @@ func (s sample) after(next sample) sample {
 // promote ends the mirroring of the selected topics if promoteLocked finds no obstacle. Otherwise it sets
 // LinkStatus.Waiting, or returns an error, as for a paused link. The promotion of a whole link fails over the
 // topics that it does not wait for (see required), so those may lack records.
-func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, error) {
-	link, err := s.begin(ctx, request)
+func (m *Manager) promote(ctx context.Context, request Request) ([]LinkStatus, error) {
+	link, err := m.begin(ctx, request)
 	if err != nil {
 		return nil, err
 	}
 	if link.Finished {
-		return s.Status(ctx, request)
+		return m.Status(ctx, request)
 	}
-	s.updateRunners()
-	r, waiting := s.runner(link.ID), ""
+	m.runners.update()
+	r, waiting := m.runners.get(link.ID), ""
 	if link.Paused || r == nil {
 		return nil, fmt.Errorf("link %s is paused; resume it first, or use `mirror failover`", link.Name)
 	}
@@ -69,7 +69,7 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.finalStatus(ctx, link.Name, f)
+	list, err := m.finalStatus(ctx, link.Name, f)
 	if err == nil {
 		list[0].Waiting = waiting
 	}
@@ -82,7 +82,7 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting string, err error) {
 	began, pattern := time.Now(), request.Link.Topics
 	f := r.syncLocked(ctx, true)
-	selected, err := r.s.state().SelectTopics(r.link, pattern)
+	selected, err := r.manager.state().SelectTopics(r.link, pattern)
 	if err != nil && len(f.failures) == 0 {
 		return "", err
 	}
@@ -122,14 +122,14 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	}
 	shortfalls := r.withPresentLag(ctx, f, unawaited)
 
-	err = r.s.store.update(ctx, func(next *state.Tree) error {
+	err = r.manager.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
 		if link.Finished {
 			return nil
 		}
 		link.RecordEnd(f.omissions, topics)
 		next.Links[link.Name] = link
-		r.s.failOverTopics(next, unawaited, shortfalls, began)
+		r.manager.failOverTopics(next, unawaited, shortfalls, began)
 		if !link.IsStandby() { // a migration has no further use for them
 			link.Secrets = ""
 			link.Encrypted = false
@@ -137,11 +137,11 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 
 		for _, name := range topics {
 			if t := next.Topics[name]; t.State == Mirroring {
-				t.Ended = r.s.stamp(began).UnixMilli()
+				t.Ended = r.manager.stamp(began).UnixMilli()
 				next.Topics[name] = t
 			}
 		}
-		if err := r.s.checkCanFinish(next, selected, f.reports); err != nil {
+		if err := r.manager.checkCanFinish(next, selected, f.reports); err != nil {
 			return err
 		}
 		next.End(link, topics, pattern == "")
@@ -188,7 +188,7 @@ func (r *runner) checkPromotable(f *findings, topics []string, pattern string) e
 
 	// Deleted topics leave no znode, so only the runner that has removed those can tell a link that has lost all
 	// its topics from one with a mistyped pattern.
-	if !r.hadTopics && len(r.s.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
+	if !r.hadTopics && len(r.manager.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
 		return fmt.Errorf("the link mirrors no topic; check its pattern, and its ACLs at the source. If all its topics "+
 			"were deleted, end the link with `barnabas mirror delete --name %s --bootstrap-server HOST:PORT`", r.link.Name)
 	}
@@ -221,7 +221,7 @@ func (r *runner) required(f *findings, selected []string, pattern string) []stri
 		_, awaited := f.awaited[name]
 		return !awaited
 	})
-	endsLink := pattern == "" && len(r.s.state().TopicsOf(r.link.ID, Finishing, Finished)) > 0
+	endsLink := pattern == "" && len(r.manager.state().TopicsOf(r.link.ID, Finishing, Finished)) > 0
 	if len(topics) == 0 && !endsLink {
 		return selected
 	}
@@ -263,13 +263,13 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	last.note("copying group offsets", err)
 	last.noteCopies(outcome)
 	obstacles := append(last.problems(nil), findDiffering(outcome.differing, topics, keepHigher)...)
-	replaceable := unreplacedShares(r.s.state(), final.queue.Latest, topics, outcome)
+	replaceable := unreplacedShares(r.manager.state(), final.queue.Latest, topics, outcome)
 	if len(obstacles) == 0 && len(replaceable) > 0 && !keepHigher { // after a failure, members need not be the cause
 		obstacles = append(obstacles, fmt.Sprintf("share groups have members here from before the topics followed again (%s); "+
 			"stop them and wait for their session timeout, or add --keep-offsets if they have moved here", joinSome(replaceable)))
 	}
 	if len(obstacles) == 0 {
-		r.s.releaseStarts(ctx, selected.Deletable(), selected)
+		r.manager.releaseStarts(ctx, selected.Deletable(), selected)
 	}
 	return obstacles
 }
@@ -331,7 +331,7 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
 		from, exists := f.topics[name]
-		if !exists && r.s.partitionCount(name, r.s.state().Topics[name]) > 0 {
+		if !exists && r.manager.partitionCount(name, r.manager.state().Topics[name]) > 0 {
 			add("topic %s was deleted at the source; keep its copy with `mirror failover --topics`", name)
 		}
 		for index := range int32(len(from.Partitions)) {

@@ -31,9 +31,9 @@ type topicOrigin struct {
 
 // origins serves originsCommand, for the topics that the caller may describe. The other cluster learns from it
 // which topics it can take over, and how far their logs agree.
-func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) (map[string]topicOrigin, error) {
+func (a *Agent) origins(_ context.Context, caller command.Caller, _ struct{}) (map[string]topicOrigin, error) {
 	origins := map[string]topicOrigin{}
-	current := s.state()
+	current := a.state()
 	for name, t := range current.Topics {
 		if caller.MayDescribe(command.Topic, name) {
 			link := current.Links[t.Link]
@@ -45,25 +45,25 @@ func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) 
 }
 
 // isOriginOf reports whether a topic of the source is a copy of the one with its name here.
-func (s *Service) isOriginOf(name string, from SourceTopic, o topicOrigin) bool {
-	local := s.o.Broker.Metadata.Topic(name)
-	return local != nil && o.ID == state.TopicID(from.ID) && o.Origin == state.Origin{Cluster: s.o.Broker.ClusterID, SourceID: state.TopicID(local.ID)}
+func (m *Manager) isOriginOf(name string, from SourceTopic, o topicOrigin) bool {
+	local := m.o.Broker.Metadata.Topic(name)
+	return local != nil && o.ID == state.TopicID(from.ID) && o.Origin == state.Origin{Cluster: m.o.Broker.ClusterID, SourceID: state.TopicID(local.ID)}
 }
 
 // checkNotReversal catches a create where the operator needs follow. The link would skip the topics, and the usual
 // remedy, deleting them here, would lose the records that were never copied.
-func (s *Service) checkNotReversal(ctx context.Context, link state.LinkNode, source Cluster,
+func (m *Manager) checkNotReversal(ctx context.Context, link state.LinkNode, source Cluster,
 	topics map[string]SourceTopic) error {
 	matches, _ := state.Matcher(link.Topics) // it was validated
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(topics)), func(name string) bool {
-		return link.Excludes(name) || s.o.Broker.Metadata.Topic(name) == nil || !matches(name)
+		return link.Excludes(name) || m.o.Broker.Metadata.Topic(name) == nil || !matches(name)
 	})
 	var origins map[string]topicOrigin
 	if len(names) > 0 { // the call fails with Kafka, or without Describe on the cluster
 		_ = command.Call(ctx, source.Request, originsCommand, struct{}{}, &origins)
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return !origins[name].Finished || !s.isOriginOf(name, topics[name], origins[name])
+		return !origins[name].Finished || !m.isOriginOf(name, topics[name], origins[name])
 	})
 	if len(names) == 0 {
 		return nil
@@ -76,11 +76,11 @@ func (s *Service) checkNotReversal(ctx context.Context, link state.LinkNode, sou
 // it be truncated (invariant 4). The warnings say what the takeover gives up. Offsets cannot show records that
 // were replaced or arrive after this check; see partitionCopy.checkCopied. Even with truncate, `mirror follow`
 // is rejected if it would set records aside while producers write here.
-func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[string]takeover, truncate bool) (warnings []string, err error) {
+func (m *Manager) checkTakeover(ctx context.Context, link Link, topics map[string]takeover, truncate bool) (warnings []string, err error) {
 	var ids []namedTopic
 	wasConsistent := false
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		if local := s.o.Broker.Metadata.Topic(name); local != nil {
+		if local := m.o.Broker.Metadata.Topic(name); local != nil {
 			ids = append(ids, namedTopic{name, state.TopicID(local.ID)})
 		}
 		wasConsistent = wasConsistent || topics[name].wasConsistent
@@ -92,7 +92,7 @@ func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[strin
 			"`mirror update --consistent` changes the link")
 	}
 
-	excess, unreported := s.findExcess(ctx, ids, topics)
+	excess, unreported := m.findExcess(ctx, ids, topics)
 	switch {
 	case !truncate && unreported != nil:
 		return nil, unreported
@@ -104,17 +104,17 @@ func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[strin
 			"as they use the primary after a drill, run `mirror follow` on the other one instead", joinSome(excess))
 	}
 
-	err = s.checkNoWrites(ctx, ids)
+	err = m.checkNoWrites(ctx, ids)
 	return append(warnings, fmt.Sprintf("records that only this cluster has are set aside (%s)", joinSome(excess))), err
 }
 
 // findExcess returns a text for each topic whose local logs have offsets beyond what both clusters share, with
 // their number. With an error, some are not counted.
-func (s *Service) findExcess(ctx context.Context, ids []namedTopic, topics map[string]takeover) (excess []string, err error) {
-	leaders := s.bounds(ctx, ids)
+func (m *Manager) findExcess(ctx context.Context, ids []namedTopic, topics map[string]takeover) (excess []string, err error) {
+	leaders := m.bounds(ctx, ids)
 	for _, t := range ids {
 		count := int64(0)
-		for _, tp := range s.partitionsOf(t.Name, state.TopicNode{ID: t.ID}) {
+		for _, tp := range m.partitionsOf(t.Name, state.TopicNode{ID: t.ID}) {
 			r, reported := leaders[tp]
 			if !reported && err == nil {
 				err = fmt.Errorf("%s has no leader here, or it does not respond; try again", tp)
@@ -129,8 +129,8 @@ func (s *Service) findExcess(ctx context.Context, ids []namedTopic, topics map[s
 }
 
 // statusWith is the Status of a request's link, with the warnings of that request.
-func (s *Service) statusWith(ctx context.Context, request Request, warnings []string) ([]LinkStatus, error) {
-	list, err := s.Status(ctx, request)
+func (m *Manager) statusWith(ctx context.Context, request Request, warnings []string) ([]LinkStatus, error) {
+	list, err := m.Status(ctx, request)
 	for i := range list {
 		list[i].Warnings = append(list[i].Warnings, warnings...)
 	}
@@ -153,9 +153,9 @@ type namedTopic struct {
 
 // serveBounds reports the local log start and end offsets, and the open transactions, of the topics'
 // partitions that this broker leads. It leaves out those whose log has failed.
-func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []plan.Report, err error) {
+func (a *Agent) serveBounds(_ context.Context, topics []namedTopic) (list []plan.Report, err error) {
 	for _, t := range topics {
-		for _, p := range s.led(t.Name, state.TopicNode{ID: t.ID}) {
+		for _, p := range a.led(t.Name, state.TopicNode{ID: t.ID}) {
 			bounds := PartitionStatus{Partition: p.Index, Start: p.Log().StartOffset(), End: p.Log().EndOffset()}
 			if p.Log().Err() != nil {
 				continue
@@ -176,11 +176,11 @@ func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []pl
 
 // bounds asks the leaders for the offsets and open transactions of the topics, which need not be mirrored. A
 // partition whose leader does not respond is missing from the result.
-func (s *Service) bounds(ctx context.Context, topics []namedTopic) plan.Reports {
-	list, _ := askAll[plan.Report](ctx, s, boundsCommand, split(topics)...)
+func (m *Manager) bounds(ctx context.Context, topics []namedTopic) plan.Reports {
+	list, _ := askAll[plan.Report](ctx, m, boundsCommand, split(topics)...)
 	leaders := plan.Reports{}
 	for _, r := range list {
-		if p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition); p != nil && r.Epoch >= p.LeaderEpoch {
+		if p := m.o.Broker.Metadata.Partition(r.Topic, r.Partition); p != nil && r.Epoch >= p.LeaderEpoch {
 			leaders[wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r
 		}
 	}
@@ -189,11 +189,11 @@ func (s *Service) bounds(ctx context.Context, topics []namedTopic) plan.Reports 
 
 // isFailback reports whether clients have left this cluster for the source since the topics last followed it.
 // Otherwise a takeover ends a drill, or makes this cluster the standby again after a failback.
-func (s *Service) isFailback(names []string, origins map[string]topicOrigin) (failback bool) {
-	current := s.state()
+func (m *Manager) isFailback(names []string, origins map[string]topicOrigin) (failback bool) {
+	current := m.state()
 	for _, name := range names {
 		there := origins[name]
-		if !there.Finished || there.Cluster != s.o.Broker.ClusterID {
+		if !there.Finished || there.Cluster != m.o.Broker.ClusterID {
 			continue
 		}
 		if there.Failback {

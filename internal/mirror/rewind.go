@@ -30,7 +30,7 @@ const (
 
 // choosePoint returns the point to which a failover takes the topics back, or nil. The error is
 // plan.ErrNotReached if the same request may succeed in a moment.
-func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request Request, topics []string,
+func (m *Manager) choosePoint(ctx context.Context, link state.LinkNode, request Request, topics []string,
 	all plan.Reports) (*plan.RecoveryPoint, error) {
 	switch {
 	case !link.Consistent && request.MaxAge > 0:
@@ -41,7 +41,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 		return nil, fmt.Errorf("link %s is consistent, so its failover needs --max-age or --latest", link.Name)
 	}
 
-	point, err := s.loadPoint(ctx, link.ID)
+	point, err := m.loadPoint(ctx, link.ID)
 	if err != nil {
 		return nil, fmt.Errorf("reading the recovery point: %w", err)
 	}
@@ -49,11 +49,11 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 		return nil, errors.New("the failover changed nothing: the link has not copied a whole cut yet. " + orLatest)
 	}
 
-	current := s.state()
+	current := m.state()
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
 		if t := current.Topics[name]; point.Covers(name, t) {
-			partitions = append(partitions, s.partitionsOf(name, t)...)
+			partitions = append(partitions, m.partitionsOf(name, t)...)
 		}
 	}
 	err = point.CheckFailover(partitions, current.Topics, all)
@@ -62,7 +62,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 	behind := age
 	why := ""
 	if request.AtLastContact && !link.Paused { // the source may have run on unseen during a pause
-		contact := lastContact(s.findingsOf(link).contact, all, time.Now())
+		contact := lastContact(m.findingsOf(link).contact, all, time.Now())
 		if contact.IsZero() { // the source may have run until now
 			why = " The age counts until now, because the last contact with the source is not known after a restart of the brokers."
 		} else {
@@ -81,7 +81,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 			age.Round(time.Second), request.MaxAge, why, SufficientMaxAge(age), orLatest)
 	}
 
-	if err := s.checkCoordinators(); err != nil { // the groups could not get the cut's offsets
+	if err := m.checkCoordinators(); err != nil { // the groups could not get the cut's offsets
 		return nil, fmt.Errorf("%w, so %w", err, plan.ErrNotReached)
 	}
 	return point, nil
@@ -104,19 +104,19 @@ func lastContact(controller time.Time, leaders plan.Reports, now time.Time) time
 	return contact
 }
 
-func (s *Service) partitionsOf(name string, t state.TopicNode) (partitions []wire.TopicPartition) {
-	for index := range s.partitionCount(name, t) {
+func (m *Manager) partitionsOf(name string, t state.TopicNode) (partitions []wire.TopicPartition) {
+	for index := range m.partitionCount(name, t) {
 		partitions = append(partitions, wire.TopicPartition{Topic: name, Partition: index})
 	}
 	return partitions
 }
 
 // rewindTopics takes the next step for all topics that have yet to go back.
-func (s *Service) rewindTopics(ctx context.Context) (err error) {
-	current := s.state()
+func (m *Manager) rewindTopics(ctx context.Context) (err error) {
+	current := m.state()
 	for id := range current.LinksWithPoints() {
 		if names := current.Rewinding(id); len(names) > 0 {
-			err = errors.Join(err, s.rewindLink(ctx, current, id, names))
+			err = errors.Join(err, m.rewindLink(ctx, current, id, names))
 		}
 	}
 	return err
@@ -125,45 +125,45 @@ func (s *Service) rewindTopics(ctx context.Context) (err error) {
 // rewindLink takes the named topics of a link back to its recovery point: first their records, then the
 // groups' offsets. If a partition is not there yet, it changes no offset, and a later call goes on.
 // names is sorted.
-func (s *Service) rewindLink(ctx context.Context, current *state.Tree, linkID string, names []string) error {
-	point, err := s.loadPoint(ctx, linkID)
+func (m *Manager) rewindLink(ctx context.Context, current *state.Tree, linkID string, names []string) error {
+	point, err := m.loadPoint(ctx, linkID)
 	if err != nil {
 		return err
 	}
 
 	// There is nothing to go back to, and the topics must not stay read-only for good.
 	if point == nil {
-		s.log.Warn("the recovery point was removed; topics keep the records that they have", "topics", joinSome(names))
-		return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
+		m.log.Warn("the recovery point was removed; topics keep the records that they have", "topics", joinSome(names))
+		return m.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
 			return plan.AbandonCut(t, name, nil, nil)
 		})
 	}
 
-	progress, err := s.rewindLeaders(ctx, current, linkID, names)
+	progress, err := m.rewindLeaders(ctx, current, linkID, names)
 	if err != nil {
 		return err
 	}
 	if !progress.Complete {
-		return errors.Join(progress.Failure, s.renewEpochs(ctx, progress.NeedNewEpoch))
+		return errors.Join(progress.Failure, m.renewEpochs(ctx, progress.NeedNewEpoch))
 	}
 
 	// The mark goes last. Until then the topics are read-only, and any controller repeats these steps.
-	if err := s.rewindGroups(ctx, point, names, progress.Ends); err != nil {
+	if err := m.rewindGroups(ctx, point, names, progress.Ends); err != nil {
 		return err
 	}
 
 	// This follows the steps that can fail, so that their retries do not remove a group's members again and again.
-	if err := s.settleShares(ctx, linkID, progress.Ends); err != nil {
+	if err := m.settleShares(ctx, linkID, progress.Ends); err != nil {
 		return err
 	}
-	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
+	return m.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
 		return plan.ReachCut(t, point, progress.TooLate[name])
 	})
 }
 
 // rewindLeaders has the leaders truncate at the link's recovery point, and returns how far the named topics have come.
-func (s *Service) rewindLeaders(ctx context.Context, current *state.Tree, linkID string, names []string) (plan.RewindProgress, error) {
-	responses, err := askAll[plan.Rewound](ctx, s, rewindCommand, linkID)
+func (m *Manager) rewindLeaders(ctx context.Context, current *state.Tree, linkID string, names []string) (plan.RewindProgress, error) {
+	responses, err := askAll[plan.Rewound](ctx, m, rewindCommand, linkID)
 	if err != nil {
 		return plan.RewindProgress{}, err
 	}
@@ -171,12 +171,12 @@ func (s *Service) rewindLeaders(ctx context.Context, current *state.Tree, linkID
 	for _, r := range responses {
 		reports = append(reports, r.Report)
 	}
-	leaders := s.fromLeaders(reports)
+	leaders := m.fromLeaders(reports)
 
 	// The partitions come from ZooKeeper. One that a lagging metadata cache lacks would not be waited for.
 	var partitions []wire.TopicPartition
 	for _, name := range names {
-		count, err := s.storedPartitions(ctx, name, current.Topics[name])
+		count, err := m.storedPartitions(ctx, name, current.Topics[name])
 		if err != nil {
 			return plan.RewindProgress{}, err
 		}
@@ -190,30 +190,30 @@ func (s *Service) rewindLeaders(ctx context.Context, current *state.Tree, linkID
 
 // rewindGroups commits the point's offsets in the named topics (see recommit). It then lowers the offsets that
 // lie beyond ends, where the partitions now end (see serveClamp).
-func (s *Service) rewindGroups(ctx context.Context, point *plan.RecoveryPoint, names []string, ends []Offset) error {
+func (m *Manager) rewindGroups(ctx context.Context, point *plan.RecoveryPoint, names []string, ends []Offset) error {
 	offsets := point.Offsets(func(topic string) bool {
 		_, found := slices.BinarySearch(names, topic)
 		return found
 	})
-	if err := s.recommit(ctx, offsets); err != nil {
+	if err := m.recommit(ctx, offsets); err != nil {
 		return err
 	}
 
 	// A group's offset should not point into what was set aside, even if the cut lacks that group.
-	if _, err := askAll[struct{}](ctx, s, clampCommand, split(ends)...); err != nil {
+	if _, err := askAll[struct{}](ctx, m, clampCommand, split(ends)...); err != nil {
 		return err
 	}
 
 	// That request has missed the groups of any partition of __consumer_offsets without a leader.
-	return s.checkCoordinators()
+	return m.checkCoordinators()
 }
 
 // endRewind removes the Rewind mark from the named topics, so that finishTopics can make them writable, and
 // stores the node that outcome returns. It skips a topic that has lost the mark, or has another id or link
 // than in before.
-func (s *Service) endRewind(ctx context.Context, before *state.Tree, names []string,
+func (m *Manager) endRewind(ctx context.Context, before *state.Tree, names []string,
 	outcome func(name string, t state.TopicNode) state.TopicNode) error {
-	return s.store.update(ctx, func(next *state.Tree) error {
+	return m.store.update(ctx, func(next *state.Tree) error {
 		for _, name := range names {
 			t, old := next.Topics[name], before.Topics[name]
 			if t.Rewind && t.ID == old.ID && t.LinkID == old.LinkID {
@@ -228,18 +228,18 @@ func (s *Service) endRewind(ctx context.Context, before *state.Tree, names []str
 // serveRewind truncates at a link's recovery point the partitions that this broker leads in topics marked with
 // Rewind. It reports a partition as TooLate if the point is void for it, if compaction or tiering has passed
 // the point, or if the log ends before it.
-func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.Rewound, err error) {
+func (a *Agent) serveRewind(ctx context.Context, linkID string) (list []plan.Rewound, err error) {
 	var led []replica.Mirror
-	for _, name := range s.state().TopicsOf(linkID, Mirroring, Paused, Finishing) {
-		led = append(led, s.led(name, s.state().Topics[name])...)
+	for _, name := range a.state().TopicsOf(linkID, Mirroring, Paused, Finishing) {
+		led = append(led, a.led(name, a.state().Topics[name])...)
 	}
 
-	if err := s.Refresh(ctx); err != nil { // invariant 2
+	if err := a.Refresh(ctx); err != nil { // invariant 2
 		return nil, err
 	}
-	current := s.state()
-	point, err := s.loadPoint(ctx, linkID)
-	if point == nil || s.state().Zxid != current.Zxid { // the controller asks again
+	current := a.state()
+	point, err := a.loadPoint(ctx, linkID)
+	if point == nil || a.state().Zxid != current.Zxid { // the controller asks again
 		return nil, err
 	}
 
@@ -263,16 +263,16 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 		}
 
 		if now := p.Log().EndOffset(); now < end {
-			s.log.Info("set records aside to go back to the recovery point", "partition", p.String(),
+			a.log.Info("set records aside to go back to the recovery point", "partition", p.String(),
 				"old_log_end_offset", end, "log_end_offset", now)
 		}
 		if failure == nil || errors.Is(failure, replica.ErrEpochInUse) {
-			s.rewindFailures.Delete(p.TopicPartition)
+			a.rewindFailures.Delete(p.TopicPartition)
 		} else {
-			s.rewindFailures.Store(p.TopicPartition, fmt.Sprintf("it cannot go back to the cut yet (%v); %s", failure, orGiveUp))
+			a.rewindFailures.Store(p.TopicPartition, fmt.Sprintf("it cannot go back to the cut yet (%v); %s", failure, orGiveUp))
 		}
 
-		r := s.reportOn(p, t)
+		r := a.reportOn(p, t)
 		r.NewEpoch = errors.Is(failure, replica.ErrEpochInUse)
 		r.Replicated = r.Replicated && failure == nil
 		lacksRecords := p.Log().EndOffset() < at.End
@@ -284,7 +284,7 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 // recommit gives the groups the offsets of the cut. A controller may have failed before it applied them, or have
 // lowered them after a reset that the cut does not have. A consumer's own higher commit stays, and an offset that
 // its group can never store is skipped.
-func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error {
+func (m *Manager) recommit(ctx context.Context, offsets plan.GroupOffsets) error {
 	byGroup := map[string][]Offset{}
 	for key, o := range offsets {
 		byGroup[key.Group] = append(byGroup[key.Group], Offset{TopicPartition: key.TopicPartition, Offset: o.Offset, Metadata: o.Metadata})
@@ -292,7 +292,7 @@ func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error
 	if len(byGroup) == 0 {
 		return nil
 	}
-	coordinators, err := s.findCoordinators(ctx, slices.Sorted(maps.Keys(byGroup)))
+	coordinators, err := m.findCoordinators(ctx, slices.Sorted(maps.Keys(byGroup)))
 	if err != nil {
 		return err
 	}
@@ -304,7 +304,7 @@ func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error
 			expected++
 		}
 	}
-	done, err := askEach[string](ctx, s, recommitCommand, func(broker int32) [][]Group { return split(byBroker[broker]) })
+	done, err := askEach[string](ctx, m, recommitCommand, func(broker int32) [][]Group { return split(byBroker[broker]) })
 	if len(done) < expected {
 		return cmp.Or(err, errNoCoordinator)
 	}
@@ -314,7 +314,7 @@ func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error
 // serveRecommit commits the offsets of a recovery point in the topics that are going back to it, but keeps a
 // consumer's own commit unless that is lower. It includes groups with members, as serveClamp does. It returns
 // one name for each entry of groups, which recommit counts.
-func (s *Service) serveRecommit(ctx context.Context, groups []Group) (done []string, err error) {
+func (a *Agent) serveRecommit(ctx context.Context, groups []Group) (done []string, err error) {
 	for _, g := range groups {
 		edit := func(committed plan.LocalOffsets, _ bool) (changes []group.StoredOffset) {
 			for _, o := range g.Offsets {
@@ -325,9 +325,9 @@ func (s *Service) serveRecommit(ctx context.Context, groups []Group) (done []str
 			}
 			return changes
 		}
-		err := s.editOffsetsIn(ctx, g, edit, func(_ State, t state.TopicNode) bool { return t.Rewind })
+		err := a.editOffsetsIn(ctx, g, edit, func(_ State, t state.TopicNode) bool { return t.Rewind })
 		if errors.Is(err, wire.GroupIDNotFound) || errors.Is(err, wire.OffsetMetadataTooLarge) {
-			s.log.Warn("a group cannot have the offsets of the recovery point", "group", g.Name, "err", err) // no retry would help
+			a.log.Warn("a group cannot have the offsets of the recovery point", "group", g.Name, "err", err) // no retry would help
 		} else if err != nil {
 			return nil, fmt.Errorf("group %s: %w", g.Name, err)
 		}

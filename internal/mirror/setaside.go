@@ -28,24 +28,24 @@ const (
 )
 
 // reviewSetAside examines this broker's set-aside files soon after each change of a link, and then ever more rarely.
-func (s *Service) reviewSetAside() {
+func (a *Agent) reviewSetAside() {
 	var reviewed int64 // the zxid of the state
 	var pause time.Duration
-	for pacing.SleepOrWake(s.ctx, pause, s.review) && pacing.Sleep(s.ctx, syncInterval) {
-		current := s.state()
+	for pacing.SleepOrWake(a.ctx, pause, a.review) && pacing.Sleep(a.ctx, syncInterval) {
+		current := a.state()
 		pause = pacing.DoubleFrom(pause, syncInterval, longestReviewPause)
 		if current.Zxid != reviewed {
 			reviewed = current.Zxid
 			pause = 0
 		}
 
-		logs := s.o.Broker.Storage
+		logs := a.o.Broker.Storage
 		if len(current.Topics) == 0 || logs.SetAsideStats().Files == 0 {
 			continue
 		}
 		for _, dir := range logs.OnlineDirs() {
-			for id, paths := range unmarkedTruncations(s.o.Broker.FS, dir) {
-				s.markIfRedundant(current, id, paths)
+			for id, paths := range unmarkedTruncations(a.o.Broker.FS, dir) {
+				a.markIfRedundant(current, id, paths)
 			}
 		}
 	}
@@ -80,10 +80,10 @@ func unmarkedTruncations(fsys vfs.FS, dir string) map[truncationID][]string {
 // their warning. It marks none unless all are redundant, since a transaction can span them. It considers only
 // partitions hosted here that a link is filling or has filled, and no truncation from after the topic became
 // writable.
-func (s *Service) markIfRedundant(current *state.Tree, id truncationID, paths []string) {
+func (a *Agent) markIfRedundant(current *state.Tree, id truncationID, paths []string) {
 	t, mirrored := current.Topics[id.Topic]
 	whileWritable := t.State == Finished && id.at > t.Writable
-	log, hosted := s.o.Broker.Storage.Log(id.TopicPartition)
+	log, hosted := a.o.Broker.Storage.Log(id.TopicPartition)
 	if !mirrored || whileWritable || !hosted {
 		return
 	}
@@ -97,8 +97,8 @@ func (s *Service) markIfRedundant(current *state.Tree, id truncationID, paths []
 		// A truncation writes its file first, so a batch of the same epoch may be about to leave the log.
 		return local.LeaderEpoch() > header.LeaderEpoch() && local.NextOffset() <= log.HighWatermark()
 	}
-	fsys := s.o.Broker.FS
-	if slices.ContainsFunc(paths, func(path string) bool { return !isRedundant(s.ctx, fsys, path, inLog) }) {
+	fsys := a.o.Broker.FS
+	if slices.ContainsFunc(paths, func(path string) bool { return !isRedundant(a.ctx, fsys, path, inLog) }) {
 		return
 	}
 

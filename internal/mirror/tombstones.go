@@ -30,7 +30,7 @@ func (c *partitionCopy) checkTombstones(now time.Time) error {
 	}
 
 	// A topic that was taken over can have a longer retention than its source, whose cleaner decides.
-	t := c.r.s.state().Topics[c.Topic]
+	t := c.r.agent.state().Topics[c.Topic]
 	if t.WasTakenOver() && t.Configs == nil {
 		return errConfigsUnread
 	}

@@ -34,10 +34,10 @@ func findTooLarge(status LinkStatus) (list []problem.Problem) {
 // checkCanFinish rejects the end of the copying of topics if one of them has more than safePartitions, and their
 // offsets would not fit into its znode. Otherwise the write that ends the copying could succeed and the one that
 // makes the topic writable fail, so it would stay read-only for good.
-func (s *Service) checkCanFinish(next *state.Tree, topics []string, reports plan.Reports) error {
+func (m *Manager) checkCanFinish(next *state.Tree, topics []string, reports plan.Reports) error {
 	for _, name := range topics {
 		t := next.Topics[name]
-		count := s.partitionCount(name, t)
+		count := m.partitionCount(name, t)
 		if count > safePartitions && finishedSize(name, t, count, reports) > maxTransaction {
 			return fmt.Errorf("topic %s cannot become writable: the offsets of its %d partitions exceed the %d bytes of its znode. "+
 				"The link still copies all topics; name the others with --topics, or delete this one here", name, count, maxTransaction)

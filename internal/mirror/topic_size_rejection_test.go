@@ -26,7 +26,7 @@ func TestATopicThatCouldNotBecomeWritableIsRejected(t *testing.T) {
 		update.TopicStates = append(update.TopicStates, topic)
 		tree.Topics[name] = state.TopicNode{ID: state.TopicID(topic.TopicID), State: Mirroring}
 	}
-	s := &Service{o: Options{Broker: &Broker{Metadata: metadata.New()}}}
+	s := &Manager{view: &view{o: Options{Broker: &Broker{Metadata: metadata.New()}}}}
 	s.o.Broker.Metadata.Update(update)
 
 	if err := s.checkCanFinish(tree, []string{"fits"}, reports); err != nil {

@@ -25,15 +25,15 @@ type brokerDefaults struct {
 	Configs map[string]string
 }
 
-func (s *Service) serveDefaults(context.Context, struct{}) ([]brokerDefaults, error) {
-	b := s.o.Broker
+func (a *Agent) serveDefaults(context.Context, struct{}) ([]brokerDefaults, error) {
+	b := a.o.Broker
 	return []brokerDefaults{{b.ID, plan.EffectiveConfigs(b.Config.Load(), nil)}}, nil
 }
 
 // allDefaults returns the topic defaults of each live broker. It returns nil if one does not respond, or if a
 // broker that has replicas is down, since that may return with a shorter retention in its file.
-func (s *Service) allDefaults(ctx context.Context) []map[string]string {
-	responses, err := askAll[brokerDefaults](ctx, s, defaultsCommand, struct{}{})
+func (m *Manager) allDefaults(ctx context.Context) []map[string]string {
+	responses, err := askAll[brokerDefaults](ctx, m, defaultsCommand, struct{}{})
 	if err != nil {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (s *Service) allDefaults(ctx context.Context) []map[string]string {
 	}
 
 	unknown := func(broker int32) bool { return byBroker[broker] == nil }
-	for _, t := range s.o.Broker.Metadata.Topics() {
+	for _, t := range m.o.Broker.Metadata.Topics() {
 		for _, p := range t.Partitions {
 			if slices.ContainsFunc(p.Replicas, unknown) {
 				return nil
@@ -55,18 +55,18 @@ func (s *Service) allDefaults(ctx context.Context) []map[string]string {
 
 // unpinTopics applies plan.Unpin to topics that are about to become writable, and updates their nodes
 // in the map (invariant 12). It owns its goroutines.
-func (s *Service) unpinTopics(ctx context.Context, topics map[string]state.TopicNode) {
+func (m *Manager) unpinTopics(ctx context.Context, topics map[string]state.TopicNode) {
 	names := omit(slices.Sorted(maps.Keys(topics)), func(name string) bool { return len(topics[name].Pins) == 0 })
 	if len(names) == 0 {
 		return
 	}
 
-	defaults := s.allDefaults(ctx)
+	defaults := m.allDefaults(ctx)
 	for batch := range slices.Chunk(names, unpinnedAtOnce) {
 		nodes := make([]state.TopicNode, len(batch))
 		var writes sync.WaitGroup
 		for i, name := range batch {
-			writes.Go(func() { nodes[i] = s.unpin(ctx, name, topics[name], defaults) })
+			writes.Go(func() { nodes[i] = m.unpin(ctx, name, topics[name], defaults) })
 		}
 		writes.Wait()
 
@@ -80,9 +80,9 @@ var errNothingToUnpin = errors.New("no pin can be removed")
 
 // unpin removes the unchanged pins of a topic that equal every broker's default, and returns its updated node. A
 // failure must not stop a failover, so the pins then stay, and the report names them.
-func (s *Service) unpin(ctx context.Context, name string, t state.TopicNode, defaults []map[string]string) state.TopicNode {
+func (m *Manager) unpin(ctx context.Context, name string, t state.TopicNode, defaults []map[string]string) state.TopicNode {
 	var history state.ConfigHistory
-	err := s.o.Broker.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (next map[string]string, _ error) {
+	err := m.o.Broker.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (next map[string]string, _ error) {
 		next, history = plan.Unpin(t, c.Props, defaults)
 		if c.Malformed == nil && len(next) == len(c.Props) {
 			return nil, errNothingToUnpin
@@ -93,7 +93,7 @@ func (s *Service) unpin(ctx context.Context, name string, t state.TopicNode, def
 	if err == nil || errors.Is(err, errNothingToUnpin) {
 		t.ConfigHistory = history
 	} else if ctx.Err() == nil {
-		s.log.Warn("failed to remove the overrides that a link has set", "topic", name, "err", err)
+		m.log.Warn("failed to remove the overrides that a link has set", "topic", name, "err", err)
 	}
 	return t
 }

@@ -85,7 +85,7 @@ func TestValidationIsCopiedOnlyFromBarnabasToBrokersThatSupportIt(t *testing.T) 
 	}{
 		"from Confluent":          {},
 		"from Barnabas":           {fromBarnabas: true, want: true},
-		"beside a Kafka broker":  {fromBarnabas: true, older: []int32{3}},
+		"beside a Kafka broker":   {fromBarnabas: true, older: []int32{3}},
 		"once it has been copied": {fromBarnabas: true, older: []int32{3}, copied: validating, want: true},
 	} {
 		wanted, notes := SourceConfigs{Values: validating, FromBarnabas: c.fromBarnabas}.Translated()
