@@ -340,7 +340,7 @@ func (j *job) print(command string) {
 		values[0] = strings.Repeat("x", 200<<10)
 	}
 	j.fill(j.name, values)
-	names := " --topic " + j.name + " --group " + j.name
+	names := " --commit-on-write --topic " + j.name + " --group " + j.name
 	switch command {
 	case "console-consumer":
 		command += " --from-beginning"

@@ -81,7 +81,7 @@ func TestTheResetPolicyDecidesForAnOffsetOutsideTheLog(t *testing.T) {
 	groups := map[string]int64{"expired": 1, "ahead": 21}
 	for group, offset := range groups {
 		c.Commit(group, "t", 0, offset)
-		consumer := real.Start(t, "consumer", c.Command("console-consumer t --group "+group))
+		consumer := real.Start(t, "consumer", c.Command("console-consumer t --commit-on-write --group "+group))
 		c.AwaitCommitted(group, "t", 3)
 		consumer.Stop()
 	}

@@ -54,8 +54,8 @@ type Call struct {
 	Script bool
 	// Keyboard is In if that is a terminal, else nil.
 	Keyboard *os.File
-	// Piped is whether another process writes In.
-	Piped bool
+	// Piped is whether another process writes In, Feeds whether one reads Out.
+	Piped, Feeds bool
 	// Screen is whether Err is a terminal, Scrolls whether Out is.
 	Screen, Scrolls bool
 	// Merged is whether Out and Err are the same terminal, pipe or file.

@@ -66,15 +66,6 @@ func (c *Call) EndWithReader() {
 	}
 }
 
-// UnreadOutput returns how many bytes are in the pipe of standard output. That is known only for a FIFO on
-// Linux. If the reader has exited, the command is canceled as by EndWithReader before this returns.
-func (c *Call) UnreadOutput() (bytes int, known bool) {
-	if out, ok := c.RawOut().(interface{ Unread() (int, bool) }); ok {
-		return out.Unread()
-	}
-	return 0, false
-}
-
 // Draining returns the context for writes that are in flight when stop ends. It outlives stop until the
 // count of acknowledged writes has stood still for ShutdownTimeout. Kafka's scripts wait without that limit.
 func (c *Call) Draining(stop context.Context, acknowledged func() int64) (context.Context, context.CancelFunc) {

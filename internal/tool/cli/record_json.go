@@ -25,38 +25,14 @@ func (f RecordJSON) Line(r *kgo.Record) ([]byte, error) {
 		doc["timestamp"] = r.Timestamp.UnixMilli()
 	}
 
-	put := func(doc map[string]any, name string, b []byte, nested bool) {
-		switch {
-		case b == nil:
-			doc[name] = nil
-		case nested && utf8.Valid(b):
-			doc[name] = json.RawMessage(b)
-		case utf8.Valid(b):
-			doc[name] = string(b)
-		default:
-			doc[name+"Base64"] = b
-		}
-	}
-	put(doc, "key", r.Key, f.Key)
-	put(doc, "value", r.Value, f.Value)
+	putBytes(doc, "key", r.Key, f.Key)
+	putBytes(doc, "value", r.Value, f.Value)
 	if len(f.Decoded) > 0 {
 		doc["decoded"] = f.Decoded
 	}
 
 	if len(r.Headers) > 0 {
-		var list []map[string]any
-		for _, h := range r.Headers {
-			header := map[string]any{}
-			if f.ExactHeaders {
-				put(header, "key", []byte(h.Key), false)
-				put(header, "value", h.Value, false)
-			} else {
-				header["key"] = h.Key
-				header["value"] = string(h.Value)
-			}
-			list = append(list, header)
-		}
-		doc["headers"] = list
+		doc["headers"] = f.headers(r.Headers)
 	}
 
 	line, err := json.Marshal(doc)
@@ -64,4 +40,38 @@ func (f RecordJSON) Line(r *kgo.Record) ([]byte, error) {
 		return nil, err
 	}
 	return append(EscapeJSON(line), '\n'), nil
+}
+
+// HeadersJSON returns the list that a line has in its field headers, with ExactHeaders.
+func HeadersJSON(headers []kgo.RecordHeader) ([]byte, error) {
+	return json.Marshal(RecordJSON{ExactHeaders: true}.headers(headers))
+}
+
+func (f RecordJSON) headers(headers []kgo.RecordHeader) []map[string]any {
+	list := []map[string]any{}
+	for _, h := range headers {
+		header := map[string]any{}
+		if f.ExactHeaders {
+			putBytes(header, "key", []byte(h.Key), false)
+			putBytes(header, "value", h.Value, false)
+		} else {
+			header["key"] = h.Key
+			header["value"] = string(h.Value)
+		}
+		list = append(list, header)
+	}
+	return list
+}
+
+func putBytes(doc map[string]any, name string, b []byte, nested bool) {
+	switch {
+	case b == nil:
+		doc[name] = nil
+	case nested && utf8.Valid(b):
+		doc[name] = json.RawMessage(b)
+	case utf8.Valid(b):
+		doc[name] = string(b)
+	default:
+		doc[name+"Base64"] = b
+	}
 }

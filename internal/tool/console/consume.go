@@ -28,31 +28,29 @@ func ConsumeCommand() *cli.Command {
 		Name: "consume", Short: "Print or search the records of a topic, or consume them in a group",
 		Long: "With --last the partitions are merged by time; otherwise one partition follows another.\n" +
 			"A time is an age (90m, 7d), now, today, yesterday, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.\n" +
-			"With --group it reads the partitions that the group assigns to it. On Linux it commits a record only after that has left its pipe, " +
-			"and leaves the group while the reader pauses for over five minutes. If the reader has taken nothing at all by then, " +
-			"the exit status is 1, except with --follow. On other systems, what is in the pipe counts as read. " +
-			"If the registry fails, it stops before the record that needs the schema.\n" + formatterHelp + "\n" + serdeHelp,
+			"With --group it reads the partitions that the group assigns to it. " +
+			"If the registry fails, it stops before the record that needs the schema.\n" + execHelp + "\n" + formatterHelp + "\n" + serdeHelp,
 		Actions: []cli.Action{{
 			Summary: "Print a topic's records from the beginning to the end, decoded by their schemas.",
 			Details: "It leaves out aborted and open transactions, and creates no topic. " +
 				"With --group it commits what it prints, so the group's application never gets those records; --dry-run only looks. " +
-				"Delivery to a pipe is at least once; workers that must finish each job need a queue (console-share-consumer). " +
-				"A buffering reader, or kubectl exec, can still lose committed records.",
+				"It refuses to commit into a pipe. --exec commits a record once its command has succeeded, and stops before one on which that fails.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consumeEffect,
-			Options: []string{"group", "dry-run", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
-			Rare:    []string{"raw", "isolation-level", "match-case", "property", "from-beginning", "yes"},
+			Options: []string{"group", "exec", "dry-run", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
+			Rare:    []string{"raw", "commit-on-write", "isolation-level", "match-case", "property", "from-beginning", "yes"},
 			Examples: []string{
 				"barnabas consume orders --last 10",
 				"barnabas consume orders -g billing -n 2 --dry-run",
+				"barnabas consume orders -g mailer --exec 'cat; echo'",
 				"barnabas consume orders --since yesterday --where 'status = failed'",
 				"barnabas consume orders -p 0 --offset 0-1 -o json",
 			},
 		}},
 		Instead: consumeAdvice,
 		Options: []cli.Option{
-			cli.Bootstrap, cli.CommandConfig,
+			cli.Bootstrap, cli.CommandConfig, execOption, commitOnWriteOption,
 			{Name: cli.Yes.Name, Text: "Do not ask about a group that has running members, or a name that looks mistyped."},
-			{Name: cli.DryRun.Name, Text: "Print the next records of --group without joining it or committing."},
+			{Name: cli.DryRun.Name, Text: "Print the next records of --group without joining it, committing or running --exec."},
 			{Name: "group", Arg: "name", Group: true, Text: "Go on where this consumer group has stopped, and commit what is printed. A new group starts at the beginning."},
 			{Name: "count", Aliases: []string{"n", "num", "max-messages"}, Arg: "count", Text: "Stop after this many records."},
 			{Name: "follow", Short: "f", Text: "Wait for new records at the end."},
@@ -211,23 +209,24 @@ func runConsume(c *cli.Call) error {
 		return err
 	}
 
+	commits := group != "" && !c.DryRun()
+	if commits && out.job == nil {
+		const alternatives = "--exec COMMAND commits each record once the command has succeeded. --dry-run only looks."
+		if err := refusePipe(c, group, alternatives); err != nil {
+			return err
+		}
+	}
+
 	connection, err := cli.ReadProperties(a.Text("command-config"))
 	if err != nil {
 		return err
 	}
-	connect := func(more ...kgo.Opt) (*kgo.Client, error) {
-		options := slices.Concat(records.ClientOptions(), cli.ConsumerTimeouts(connection), more)
-		return c.Connect(a.Text("bootstrap-server"), connection, options...)
+	options := slices.Concat(records.ClientOptions(), cli.ConsumerTimeouts(connection))
+	inGroup := newMembership(group)
+	if commits {
+		options = append(options, inGroup.options(query.Topic, connection, out.job != nil)...)
 	}
-
-	var inGroup *member
-	var k *kgo.Client
-	if group != "" && !c.DryRun() {
-		inGroup = newMember(c, group, out, connection, connect)
-		k, err = inGroup.newClient(query.Topic)
-	} else {
-		k, err = connect()
-	}
+	k, err := c.Connect(a.Text("bootstrap-server"), connection, options...)
 	if err != nil {
 		return err
 	}
@@ -238,15 +237,15 @@ func runConsume(c *cli.Call) error {
 		if query.Decoder, err = topicDecoder(c, k, props, connection); err != nil {
 			return err
 		}
-		if inGroup != nil && !a.Has("raw") {
+		if out.needsSchemas {
 			failOnRegistryOutage(c.Context, k, query.Decoder)
 		}
 	}
 
 	c.EndWithReader()
 	switch {
-	case inGroup != nil:
-		err = inGroup.run(query)
+	case commits:
+		err = consumeInGroup(c, k, inGroup, query, out)
 	case group != "":
 		err = previewGroup(c, k, group, query, out)
 	default:
@@ -269,14 +268,15 @@ func administratorsConnection(c *cli.Call) problem.Connection {
 func endConsume(c *cli.Call, k *kgo.Client, query records.Query, out *printer, err error) error {
 	a := c.Args
 	switch {
+	case errors.Is(err, errJobFailed) && a.Has("group"):
+		return cli.Errorf("Stopped, because %v. Group %s gets that record again.", err, a.Text("group"))
+	case errors.Is(err, errJobFailed):
+		return cli.Errorf("Stopped, because %v.", err)
 	case errors.Is(context.Cause(c.Context), syscall.EPIPE): // a reader such as head has enough
 	case errors.Is(err, cli.ErrReported), errors.As(err, new(*cli.UsageError)):
 		return err
 	case errors.Is(err, records.ErrBeyondEnd):
 		return cli.Errorf("Group %s cannot go on, because %v. \"barnabas groups reset-offsets\" moves it.", a.Text("group"), err)
-	case errors.Is(err, errStalled):
-		return cli.Errorf("Stopped, because %v. Group %s gets the remaining records again.\n"+
-			"If the reader needs that long before it reads, add -f to wait for it, and then for new records.", err, a.Text("group"))
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		grant := problem.Remedy{Command: []string{"users", "grant", "USER", "--group", a.Text("group")}}
 		return cli.Errorf("The principal is not authorized to read group %s. Without --group, consume needs access only to the topic.\n"+

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"barnabas/internal/tool/cli"
@@ -14,15 +13,17 @@ import (
 // consumeClientID tells the members of consume --group from those of applications.
 const consumeClientID = "barnabas-consume"
 
-// membership is the time from joining a group to leaving it. A client cannot join twice, so each
-// membership has its own. The client's callbacks send to the channels.
+// rebalancePatience is how long a rebalance waits for the running job of --exec. The group then goes
+// on without this member, and gives the job to another.
+const rebalancePatience = time.Hour
+
+// membership connects a member to the callbacks of its client, which send to the channels.
 type membership struct {
-	client *kgo.Client
+	group string
 
 	rebalances chan *rebalance
 	failures   chan error    // of the attempts to join
 	ended      chan struct{} // closed after the last commit
-	end        func()        // closes ended
 }
 
 // rebalance is a callback of the client, which waits until handled is closed. The client cannot join
@@ -33,14 +34,12 @@ type rebalance struct {
 	handled    chan struct{}
 }
 
-func newMembership() *membership {
-	s := &membership{rebalances: make(chan *rebalance), failures: make(chan error, 1), ended: make(chan struct{})}
-	s.end = sync.OnceFunc(func() { close(s.ended) })
-	return s
+func newMembership(group string) *membership {
+	return &membership{group: group, rebalances: make(chan *rebalance), failures: make(chan error, 1), ended: make(chan struct{})}
 }
 
 // options name no topic, so that the client joins only once the topic and the group have been checked.
-func (s *membership) options(group, topic string, props map[string]string) []kgo.Opt {
+func (s *membership) options(topic string, props map[string]string, runsJobs bool) []kgo.Opt {
 	report := func(assigns bool) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 			s.await(&rebalance{assigns, partitions[topic], make(chan struct{})})
@@ -48,9 +47,13 @@ func (s *membership) options(group, topic string, props map[string]string) []kgo
 	}
 	fetchNothing := func(context.Context, assignment) (assignment, error) { return assignment{}, nil }
 
-	return append(cli.MemberRetries(props),
+	options := cli.MemberRetries(props)
+	if runsJobs {
+		options = append(options, kgo.RebalanceTimeout(rebalancePatience))
+	}
+	return append(options,
 		kgo.ClientID(cmp.Or(props["client.id"], consumeClientID)),
-		kgo.ConsumerGroup(group), kgo.DisableAutoCommit(), kgo.AdjustFetchOffsetsFn(fetchNothing),
+		kgo.ConsumerGroup(s.group), kgo.DisableAutoCommit(), kgo.AdjustFetchOffsetsFn(fetchNothing),
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.StickyBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(report(true)), kgo.OnPartitionsRevoked(report(false)), kgo.OnPartitionsLost(report(false)),
 		kgo.WithHooks(s), kgo.HeartbeatInterval(time.Second),
@@ -75,12 +78,4 @@ func (s *membership) OnGroupManageError(err error) {
 	case s.failures <- err:
 	default: // the client tries again, and a lasting error recurs
 	}
-}
-
-// leaveGroup gives up the partitions. The client can still send other requests.
-func (s *membership) leaveGroup() {
-	s.end()
-	ctx, cancel := context.WithTimeout(context.Background(), cli.ShutdownTimeout)
-	defer cancel()
-	_ = s.client.LeaveGroupContext(ctx) // without heartbeats, the session expires anyway
 }

@@ -19,6 +19,7 @@ type printer struct {
 	c      *cli.Call
 	out    *bufio.Writer
 	text   formatter
+	job    *jobRunner // takes the records in place of out, or nil
 	bar    *cli.Progress
 	warned map[string]bool // the sides of which a field did not decode
 	count  int64
@@ -26,6 +27,8 @@ type printer struct {
 	// withoutSchema counts the values for which the registry failed. Keys do not count,
 	// because a binary number often resembles a schema id.
 	withoutSchema int
+	// needsSchemas is set if such a value ends the query, because a job or a commit cannot be taken back.
+	needsSchemas bool
 }
 
 func newPrinter(c *cli.Call, props map[string]string) (p *printer, err error) {
@@ -36,9 +39,20 @@ func newPrinter(c *cli.Call, props map[string]string) (p *printer, err error) {
 		}
 	}
 	maps.Copy(shown, props)
-	// Unlike that of other commands, this bar appears with JSON output too.
-	screen := &cli.Call{Err: c.Err, Screen: c.Screen}
+	job, err := newJobRunner(c.Args, "verbose")
+	if err != nil {
+		return nil, err
+	}
+	if c.DryRun() {
+		job = nil
+	}
+
+	// Unlike that of other commands, this bar appears with JSON output too. A job would write over it.
+	screen := &cli.Call{Err: c.Err, Screen: c.Screen && job == nil}
 	p = &printer{c: c, out: bufio.NewWriterSize(c.Out, 1<<16), bar: screen.Progress("records searched", 0), warned: map[string]bool{}}
+	p.job = job
+	p.needsSchemas = !c.Args.Has("raw") && (job != nil || consumeEffect(c.Args) != cli.Reads)
+
 	most, limited, err := c.Args.Integer("count", 64)
 	if err != nil || limited && most < 1 {
 		return nil, cmp.Or(err, cli.Usage("-n takes a number of records from 1 on, not %d.", most))
@@ -67,6 +81,14 @@ func (p *printer) Record(r records.Record) error {
 }
 
 func (p *printer) write(r records.Record) error {
+	if p.job != nil && p.c.Context.Err() != nil {
+		return p.c.Context.Err()
+	}
+	if cause := records.RegistryError(r.DecodedValue); cause != nil && p.needsSchemas {
+		// Unwrapped: no broker has failed.
+		return fmt.Errorf("the command stays at %s, whose schema is unavailable (--raw needs none): %v", describeOffset(r), cause)
+	}
+
 	if p.c.Scrolls {
 		p.bar.End()
 	}
@@ -78,6 +100,9 @@ func (p *printer) write(r records.Record) error {
 		if records.RegistryError(r.DecodedValue) != nil {
 			p.withoutSchema++
 		}
+	}
+	if p.job != nil {
+		return p.job.run(r, r.Key, r.Value)
 	}
 	if p.c.JSON {
 		return format.write(p.out, r.Record)

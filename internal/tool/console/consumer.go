@@ -30,19 +30,19 @@ func ConsoleConsumerCommand() *cli.Command {
 			"It then takes --topic, --whitelist or --blacklist, --from-beginning, --max-messages, --consumer.config, --delete-consumer-offsets, " +
 			"--skip-message-on-error, --formatter and --property.\n" + formatterHelp + "\n" + serdeHelp,
 		Actions: []cli.Action{{
-			Details: "It starts at the end, runs until it is stopped, and may create the topic. Without --group it keeps no offset. " +
+			Details: "It starts at the end, runs until it is stopped, and may create the topic. Without --group it keeps no offset. With it, it refuses to commit into a pipe. " +
 				"\"barnabas consume\" starts at the beginning and stops at the end.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consoleConsumerEffect,
 			Options: []string{"from-beginning", "group", "max-messages", "timeout-ms", "include", "partition", "offset", "property"},
 			Rare: []string{
 				"isolation-level", "consumer-property", "formatter", "key-deserializer", "value-deserializer", "formatter-config",
 				"skip-message-on-error", "consumer.config", "command-property", "formatter-property", "enable-systest-events",
-				"zookeeper", "whitelist", "blacklist", "delete-consumer-offsets", "dry-run", "yes",
+				"zookeeper", "whitelist", "blacklist", "delete-consumer-offsets", "commit-on-write", "dry-run", "yes",
 			},
 			Examples: []string{
 				"barnabas console-consumer orders --from-beginning -n 2",
 				"barnabas console-consumer orders -p 0 --offset 1 -n 1 --property print.key=true",
-				"barnabas console-consumer --include 'orders.*' -g audit --from-beginning -n 1",
+				"barnabas console-consumer --include 'orders.*' -g audit --from-beginning -n 1 --commit-on-write",
 			},
 		}},
 		IgnoresArguments: true,
@@ -57,8 +57,8 @@ func ConsoleConsumerCommand() *cli.Command {
 			{Name: "from-beginning", Text: "Start at the oldest record, except where the group has an offset."},
 			{Name: "group", Arg: "name", Group: true, Text: "Join this consumer group, and commit what is printed."},
 			{Name: "include", Arg: "pattern", Text: "Read all topics whose names match this Java regular expression, in place of one."},
-			{Name: "isolation-level", Arg: "level", Default: "read_uncommitted", Values: consumerChoices["isolation.level"],
-				Text: "With read_committed, leave out the records of aborted and open transactions."},
+			{Name: "isolation-level", Arg: "level", Values: consumerChoices["isolation.level"],
+				Text: "With read_uncommitted, also print the records of aborted and open transactions. That is the default only under the script's name."},
 			{Name: "offset", Arg: "offset", Default: "latest", Values: []string{"earliest", "latest"}, Text: "Where to start in --partition: at a number, earliest or latest."},
 			{Name: "partition", Aliases: []string{"p"}, Arg: "number", Text: "Read only this partition, without a group."},
 			{Name: "property", Arg: "name=value", Text: "A formatter property, such as print.key=true. It may be repeated."},
@@ -68,6 +68,7 @@ func ConsoleConsumerCommand() *cli.Command {
 			{Name: "zookeeper", Arg: "host:port", Text: "Consume as Kafka 0.8 did, in a group that this ZooKeeper coordinates."},
 			{Name: "blacklist", Arg: "pattern", Text: "With --zookeeper, read all topics except those that match."},
 			{Name: "delete-consumer-offsets", Text: "With --zookeeper, first delete the group and its offsets."},
+			commitOnWriteOption,
 			cli.DryRun,
 			cli.Yes,
 		},
@@ -136,6 +137,11 @@ func runConsoleConsumer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	if o.commits != nil {
+		if err := refusePipe(c, o.commits.group, consoleAlternatives); err != nil {
+			return err
+		}
+	}
 	if err := checkConsumedTopic(c, o.props, "Consuming may create it."); err != nil {
 		return err
 	}
@@ -172,23 +178,17 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	}
 
 	var err error
-	if o.props, err = cli.ReadProperties(a.Text("consumer.config")); err != nil {
+	if o.props, err = readConsumerProperties(c, a.Text("consumer.config"), a.All("consumer-property")); err != nil {
 		return nil, err
 	}
-	cli.ApplyPairs(o.props, a.All("consumer-property"))
-	if group := o.props["group.id"]; group != "" && a.Has("group") && group != a.Text("group") {
-		return nil, twoGroups(a, group)
-	}
-	if a.Has("group") {
-		o.props["group.id"] = a.Text("group")
+	if err := applyGroupOption(a, o.props); err != nil {
+		return nil, err
 	}
 	if o.hasPartition && a.Has("group") {
 		return nil, a.Exclude("group", "partition")
 	}
 
-	if a.Has("isolation-level") || o.props["isolation.level"] == "" {
-		o.props["isolation.level"] = a.Text("isolation-level")
-	}
+	applyIsolationLevel(c, o.props)
 	if o.fetching, err = consumerOptions(c, o.props, "group.id", "auto.offset.reset", "enable.auto.commit", "exclude.internal.topics", "allow.auto.create.topics"); err != nil {
 		return nil, err
 	}
@@ -209,9 +209,21 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	return o, nil
 }
 
-func twoGroups(a *cli.Args, inProperties string) error {
-	return cli.Terse("--group is %q, but the client properties have group.id=%s. Remove one of them.", a.Text("group"), inProperties)
+// applyIsolationLevel lets the option override the property. Only Kafka's script shows aborted records unasked.
+func applyIsolationLevel(c *cli.Call, props map[string]string) {
+	switch {
+	case c.Args.Has("isolation-level"):
+		props["isolation.level"] = c.Args.Text("isolation-level")
+	case props["isolation.level"] != "":
+	case c.Script:
+		props["isolation.level"] = "read_uncommitted"
+	default:
+		props["isolation.level"] = "read_committed"
+	}
 }
+
+// consoleAlternatives is console-consumer's advice for refusePipe.
+const consoleAlternatives = "\"barnabas consume\" with --exec COMMAND commits each record once the command has succeeded, and with --dry-run it only looks."
 
 // before makes a usage error that Kafka's script finds late: after it has
 // counted.

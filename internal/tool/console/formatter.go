@@ -36,12 +36,8 @@ func newFormatter(c *cli.Call, client map[string]string) (formatter, error) {
 	case "NoOpMessageFormatter":
 		return noFormat{}, nil
 	case "json", "DefaultMessageFormatter", "LoggingMessageFormatter":
-		props, err := cli.ReadLiteralProperties(a.Text("formatter-config"))
+		props, err := readFormatterProperties(c)
 		if err != nil {
-			return nil, err
-		}
-		cli.ApplyPairs(props, a.All("property"))
-		if err := checkProperties(c, props, formatterProperties); err != nil {
 			return nil, err
 		}
 
@@ -54,6 +50,15 @@ func newFormatter(c *cli.Call, client map[string]string) (formatter, error) {
 		return withDecoding(c, props, client, f)
 	}
 	return nil, cli.Terse("Unknown formatter %s. Put a name with $ in single quotes. Available: %s", class, strings.Join(formatters(), ", "))
+}
+
+func readFormatterProperties(c *cli.Call) (map[string]string, error) {
+	props, err := cli.ReadLiteralProperties(c.Args.Text("formatter-config"))
+	if err != nil {
+		return nil, err
+	}
+	cli.ApplyPairs(props, c.Args.All("property"))
+	return props, checkProperties(c, props, formatterProperties)
 }
 
 // coordinatorFormat writes the records of an internal topic.

@@ -32,6 +32,39 @@ var consumerNumbers = map[string]func(int32) kgo.Opt{
 	"fetch.max.wait.ms":         func(n int32) kgo.Opt { return kgo.FetchMaxWait(time.Duration(max(n, 10)) * time.Millisecond) },
 }
 
+// readConsumerProperties returns the client properties of a file, overridden by name=value pairs.
+// Such a file is often an application's, whose records a consumer in its group would take. So only
+// Kafka's scripts use the file's group.
+func readConsumerProperties(c *cli.Call, file string, pairs []string) (map[string]string, error) {
+	props, err := cli.ReadProperties(file)
+	if err != nil {
+		return nil, err
+	}
+
+	ignoredGroup := ""
+	if !c.Script {
+		ignoredGroup = props["group.id"]
+		delete(props, "group.id")
+	}
+	cli.ApplyPairs(props, pairs)
+	if ignoredGroup != "" && props["group.id"] == "" && c.Args.Count("group", "partition") == 0 {
+		c.Notef("The client properties name group %s, which this command joins only with --group.", ignoredGroup)
+	}
+	return props, nil
+}
+
+// applyGroupOption sets group.id from --group.
+func applyGroupOption(a *cli.Args, props map[string]string) error {
+	if !a.Has("group") {
+		return nil
+	}
+	if group := props["group.id"]; group != "" && group != a.Text("group") {
+		return cli.Terse("--group is %q, but the client properties have group.id=%s. Remove one of them.", a.Text("group"), group)
+	}
+	props["group.id"] = a.Text("group")
+	return nil
+}
+
 // consumerOptions validates props and normalizes their values in place. It returns
 // the options of both consumer commands, and warns of what neither those nor the
 // caller's own properties cover.

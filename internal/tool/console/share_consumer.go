@@ -19,18 +19,18 @@ import (
 // (org.apache.kafka.tools.consumer.ConsoleShareConsumer).
 func ConsoleShareConsumerCommand() *cli.Command {
 	return &cli.Command{
-		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Release: "4.4.0", Short: "Write a share group's records to standard output",
-		Long: formatterHelp + " print.delivery shows how often a record has been delivered.\n" + serdeHelp,
+		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Release: "4.4.0", Short: "Print a queue's jobs, or run a command for each",
+		Long: execHelp + "\n" + formatterHelp + " print.delivery shows how often a record has been delivered.\n" + serdeHelp,
 		Actions: []cli.Action{{
-			Details: "It acknowledges each record after writing it, so the group's workers do not get that record. " +
-				"A new group starts at the end of the topic, unless \"barnabas share-groups create\" has set it up.",
+			Details: "It accepts each record after writing it, so the group's workers do not get that record. It refuses to do that into a pipe. " +
+				"--exec accepts a job once its command has succeeded, releases it for its next attempt otherwise, and renews its lock meanwhile.",
 			Operands: "TOPIC", Operand: "topic", Effect: cli.Adds,
-			Options: []string{"group", "max-messages", "timeout-ms", "reject", "release", "formatter-property"},
+			Options: []string{"group", "exec", "max-messages", "timeout-ms", "reject", "release", "formatter-property"},
 			Rare: []string{
 				"command-property", "formatter", "formatter-config", "key-deserializer", "value-deserializer", "reject-message-on-error",
-				"consumer-config", "consumer-property", "property", "enable-systest-events", "from-beginning", "yes",
+				"consumer-config", "consumer-property", "property", "enable-systest-events", "from-beginning", "commit-on-write", "yes",
 			},
-			Examples: []string{"barnabas console-share-consumer jobs -g workers -n 1"},
+			Examples: []string{"barnabas console-share-consumer jobs -g workers -n 1 --exec 'cat; echo'"},
 		}},
 		IgnoresArguments: true,
 		Options: []cli.Option{
@@ -48,7 +48,7 @@ func ConsoleShareConsumerCommand() *cli.Command {
 			{Name: "reject-message-on-error", Text: "Reject a record that the formatter fails on, and go on."},
 			{Name: "release", Text: "Give each printed record back for another attempt."},
 			{Name: "topic", Arg: "name", Topic: true, Text: "The topic."},
-			cli.Yes.OutsideScript(),
+			execOption, commitOnWriteOption, cli.Yes.OutsideScript(),
 		},
 		Run: runShareConsumer,
 	}
@@ -57,7 +57,8 @@ func ConsoleShareConsumerCommand() *cli.Command {
 // shareConsumer is a checked command line.
 type shareConsumer struct {
 	props   map[string]string
-	format  formatter
+	format  formatter    // nil with --exec
+	worker  *shareWorker // nil without it
 	status  kgo.AckStatus
 	most    int64         // -1: no limit
 	timeout time.Duration // -1: none
@@ -81,14 +82,14 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 		o.status = kgo.AckRelease
 	}
 
-	if o.props, err = cli.ReadProperties(cmp.Or(a.Text("command-config"), a.Text("consumer-config"))); err != nil {
+	file := cmp.Or(a.Text("command-config"), a.Text("consumer-config"))
+	if o.props, err = readConsumerProperties(c, file, append(a.All("consumer-property"), a.All("command-property")...)); err != nil {
 		return nil, err
 	}
-	cli.ApplyPairs(o.props, append(a.All("consumer-property"), a.All("command-property")...))
-	if group := o.props["group.id"]; group != "" && a.Has("group") && group != a.Text("group") {
-		return nil, twoGroups(a, group)
+	if err := applyGroupOption(a, o.props); err != nil {
+		return nil, err
 	}
-	o.props["group.id"] = cmp.Or(a.Text("group"), o.props["group.id"], "console-share-consumer")
+	o.props["group.id"] = cmp.Or(o.props["group.id"], "console-share-consumer")
 
 	if a.Has("from-beginning") {
 		return nil, cli.Terse("A share consumer cannot choose where it starts. %s", startHint(o.props["group.id"], a.Text("topic")))
@@ -102,7 +103,10 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 	if a.Has("formatter-property") {
 		a.Set("property", a.All("formatter-property")...)
 	}
-	if o.format, err = newFormatter(c, o.props); err != nil {
+	if o.worker, err = newShareWorker(c, o.props); o.worker == nil && err == nil {
+		o.format, err = newFormatter(c, o.props)
+	}
+	if err != nil {
 		return nil, err
 	}
 
@@ -138,6 +142,12 @@ func runShareConsumer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	if o.status == kgo.AckAccept && o.worker == nil {
+		const alternatives = "--exec COMMAND accepts each job once the command has succeeded. \"barnabas consume\" only looks."
+		if err := refusePipe(c, o.props["group.id"], alternatives); err != nil {
+			return err
+		}
+	}
 	if err := checkConsumedTopic(c, o.props, "The consumer waits for it."); err != nil {
 		return err
 	}
@@ -154,7 +164,9 @@ func runShareConsumer(c *cli.Call) error {
 			}
 		}),
 	}, opts...)
-	if o.most > 0 { // each record that is locked but not printed costs it a delivery
+	if o.worker != nil {
+		opts = append(opts, o.worker.options()...)
+	} else if o.most > 0 { // each record that is locked but not printed costs it a delivery
 		opts = append(opts, kgo.ShareMaxRecords(int32(min(o.most, 500))), kgo.ShareMaxRecordsStrict())
 	}
 	k, err := c.Connect(c.Args.Text("bootstrap-server"), o.props, opts...)
@@ -214,11 +226,14 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 			poll, cancel = context.WithDeadline(c.Context, last.Add(o.timeout))
 		}
 		topic.limit = int(max(0, o.most-o.count))
+		if o.worker != nil {
+			topic.limit = 1 // the next poll would accept a job that has not run
+		}
 		fetches := topic.poll(poll)
 		cancel()
 
 		if records := fetches.Records(); len(records) > 0 {
-			if err := o.print(c, out, records); err != nil {
+			if err := o.process(c, k, out, records); err != nil {
 				return err
 			}
 			last = time.Now()
@@ -242,6 +257,14 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 		}
 	}
 	return nil
+}
+
+func (o *shareConsumer) process(c *cli.Call, k *kgo.Client, out *bufio.Writer, records []*kgo.Record) error {
+	if o.worker == nil {
+		return o.print(c, out, records)
+	}
+	o.count++
+	return o.worker.work(c, k, records[0])
 }
 
 // print acknowledges records once they are written. Closing the client releases the others.

@@ -26,17 +26,21 @@ func consumeOld(c *cli.Call) error {
 		return cli.Usage("With --zookeeper, give one of --topic, --whitelist and --blacklist.")
 	}
 
-	props, err := cli.ReadProperties(a.Text("consumer.config"))
+	props, err := readConsumerProperties(c, a.Text("consumer.config"), a.All("consumer-property"))
 	if err != nil {
 		return err
 	}
-	cli.ApplyPairs(props, a.All("consumer-property"))
+	applyIsolationLevel(c, props)
 	props["zookeeper.connect"] = a.Text("zookeeper")
 	if a.Has("group") {
 		props["group.id"] = a.Text("group")
 	}
 	if props["group.id"] == "" {
 		props["group.id"] = anyGroup()
+	} else if commitsOld(props) && !c.DryRun() {
+		if err := refusePipe(c, props["group.id"], "Without --group, the command only looks."); err != nil {
+			return err
+		}
 	}
 
 	if _, set := props["auto.offset.reset"]; !set || a.Has("from-beginning") {
@@ -98,10 +102,14 @@ func consumeOld(c *cli.Call) error {
 	return cmp.Or(err, commitOld(c, consumer, props))
 }
 
+func commitsOld(props map[string]string) bool {
+	enabled := cmp.Or(props["enable.auto.commit"], props["auto.commit.enable"])
+	return !strings.EqualFold(strings.TrimSpace(enabled), "false")
+}
+
 // commitOld makes the last commit, whose failure Close would not return.
 func commitOld(c *cli.Call, consumer *client.Consumer, props map[string]string) error {
-	enabled := cmp.Or(props["enable.auto.commit"], props["auto.commit.enable"])
-	if strings.EqualFold(strings.TrimSpace(enabled), "false") {
+	if !commitsOld(props) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context), cli.ShutdownTimeout)

@@ -105,6 +105,11 @@ var recordTasks = []Task{{
 	Command: "barnabas consume TOPIC --since 1d --where 'status = failed'",
 	Page:    "docs/develop/records.md#search",
 }, {
+	Phrase:  "run a command for each record, and go on where it stopped",
+	Words:   "exec execute shell script xargs each handler process pipe commit-on-write",
+	Command: "barnabas consume TOPIC --group GROUP --exec cat -b HOST:PORT",
+	Page:    "docs/develop/records.md#read-in-a-group",
+}, {
 	Phrase:  "save a topic's records in a file",
 	Words:   "dump save download extract archive export json jsonl file",
 	Command: "barnabas consume TOPIC --raw -o json > FILE",
@@ -211,9 +216,9 @@ var queueTasks = []Task{{
 	Command: "barnabas share-groups describe GROUP",
 	Page:    "docs/develop/queues.md#administration",
 }, {
-	Phrase:  "take a job from a queue, and acknowledge or reject it",
-	Words:   "ack acknowledge nack dequeue receive reject release pop take receive-message worker job queue",
-	Command: "barnabas console-share-consumer TOPIC -g GROUP -n 1 -b HOST:PORT",
+	Phrase:  "take a job from a queue, and acknowledge it if a command succeeds",
+	Words:   "ack acknowledge nack dequeue receive reject release pop take receive-message worker job queue exec shell script",
+	Command: "barnabas console-share-consumer TOPIC -g GROUP -n 1 --exec cat -b HOST:PORT",
 	Page:    "docs/develop/queues.md#workers",
 }, {
 	Phrase:  "see a queue's dead letters",

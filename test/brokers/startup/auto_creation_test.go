@@ -18,7 +18,7 @@ func TestAFailingAutomaticCreationIsExplainedWithoutAFlood(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, "default.replication.factor=3", "offsets.topic.replication.factor=3")
 	raw.CreateTopic(t, b.Addr, "t", 1)
-	consumer := real.Start(t, "consumer", exec.Command(real.Binary(t), "console-consumer", "--bootstrap-server", b.Addr, "--topic", "t", "--group", "g"))
+	consumer := real.Start(t, "consumer", exec.Command(real.Binary(t), "console-consumer", "--bootstrap-server", b.Addr, "--topic", "t", "--group", "g", "--commit-on-write"))
 	c := raw.Dial(t, b.Addr)
 	for range 200 {
 		raw.Do[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 4, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("other")}}})

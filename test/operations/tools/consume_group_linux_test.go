@@ -3,7 +3,6 @@
 package tools
 
 import (
-	"bufio"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -28,11 +27,6 @@ func TestConsumeInAGroup(t *testing.T) {
 	c := fixture.Start(t, 1, fixture.With("log.cleaner.backoff.ms=100"))
 	for name, test := range map[string]func(*testing.T, fixture.User){
 		"any ending commits only what is written": consumeWithRandomEndings,
-		"a reader that wants one line":            consumeIntoHead,
-		"a loop that ends early":                  consumeIntoALoop,
-		"rebalances while the pipe is full":       consumeIntoAFullPipe,
-		"a pipe with another writer":              consumeIntoASharedPipe,
-		"a partition that a member leaves":        consumeWhatAMemberLeaves,
 		"beside an application":                   consumeBesideAnApplication,
 		"transactions at the end":                 consumeAroundTransactions,
 		"a compacted end":                         consumeACompactedEnd,
@@ -80,15 +74,11 @@ func consumeWithRandomEndings(t *testing.T, u fixture.User) {
 
 	// Each value names its partition and offset.
 	ends := make([]int64, partitions)
-	produce := func(batchSize int) {
+	produce := func() {
 		for p := range int32(partitions) {
 			for range 1 + random.IntN(4) {
-				var batch []string
-				for range batchSize {
-					batch = append(batch, fmt.Sprintf("k=%d/%d", p, ends[p]))
-					ends[p]++
-				}
-				u.Send(k, name, p, batch...)
+				u.Send(k, name, p, fmt.Sprintf("k=%d/%d", p, ends[p]))
+				ends[p]++
 			}
 		}
 	}
@@ -152,30 +142,14 @@ func consumeWithRandomEndings(t *testing.T, u fixture.User) {
 			fixture.Check(t, err)
 			defer writer.Close()
 			fixture.Check(t, reader.Close())
-			cmd := u.Command(line)
+			cmd := u.Command(line + " --commit-on-write")
 			cmd.Stdout = writer
 			real.Start(t, "consume", cmd).Wait(time.Minute)
 		},
 	}
 
-	// Workers may repeat a few records of a backlog, so these endings check its records as a set.
-	for _, work := range []func(*testing.T, fixture.User, *rand.Rand, string) workerRun{signalAWorker, exitAReader, joinWorkers} {
-		endings = append(endings, func() {
-			produce(25)
-			var backlog []string
-			for p := range partitions {
-				for ; unseen[p] < ends[p]; unseen[p]++ {
-					backlog = append(backlog, fmt.Sprintf("%d/%d", p, unseen[p]))
-				}
-			}
-
-			run := work(t, u, random, line)
-			run.check(t, backlog, strings.Fields(u.Run(line)))
-		})
-	}
-
 	for _, i := range append(random.Perm(len(endings)), 0) {
-		produce(1)
+		produce()
 		endings[i]()
 		for p, want := range unseen {
 			if got := max(0, u.Committed(name, name, int32(p))); got != want {
@@ -183,35 +157,6 @@ func consumeWithRandomEndings(t *testing.T, u fixture.User) {
 			}
 		}
 	}
-}
-
-// consumeIntoHead closes the pipe as soon as it has taken one line.
-func consumeIntoHead(t *testing.T, u fixture.User) {
-	u.CreateTopic("head", 1)
-	u.Produce("head", "k=1", "k=2", "k=3")
-
-	// On a busy machine the commit can come before this test has closed the pipe, so a new group tries again.
-	attempt := 0
-	u.Eventually(func() error {
-		attempt++
-		line := fmt.Sprint("consume head -g head", attempt)
-		reader, writer, err := os.Pipe()
-		fixture.Check(t, err)
-		defer writer.Close()
-		cmd := u.Command(line + " -n 1")
-		cmd.Stdout = writer
-
-		p := real.Start(t, "consume", cmd)
-		_, err = bufio.NewReader(reader).ReadString('\n')
-		fixture.Check(t, err)
-		fixture.Check(t, reader.Close())
-		status := p.Wait(time.Minute)
-		if rest := u.Run(line); status != 0 || rest != "1\n2\n3\n" || !strings.Contains(p.Output(), "resumes head-0 at ") {
-			return fmt.Errorf("exit status %d, %q and then %q, want 0, a note and all records", status, p.Output(), rest)
-		}
-		fixture.Lacks(t, p.Output(), "use -n")
-		return nil
-	})
 }
 
 func consumeAroundTransactions(t *testing.T, u fixture.User) {
@@ -298,7 +243,7 @@ func consumeWithSeveralMembers(t *testing.T, u fixture.User) {
 		})
 	}
 	for range 2 {
-		p := real.Start(t, "member", u.Command(line+" -f"))
+		p := real.Start(t, "member", u.Command(line+" -f --commit-on-write"))
 		members = append(members, p)
 		produceUntil("a record for the new member", func() bool { return strings.Contains(p.Output(), "record") })
 	}
@@ -334,7 +279,7 @@ func consumeBesideAnApplication(t *testing.T, u fixture.User) {
 		fixture.Lacks(t, u.Succeeds(line+" --dry-run -n 1", "two"), "three", "Warning")
 		checkCommitted(t, u, name, 1)
 
-		p := real.Start(t, "consume", u.Command(line+" -f"))
+		p := real.Start(t, "consume", u.Command(line+" -f --commit-on-write"))
 		p.UntilRunning(time.Minute, "the warning", func() bool { return strings.Contains(p.Output(), "add --dry-run") })
 		fixture.Contains(t, p.Output(), `Warning: group `+name+` has running members: client "invoicer"`)
 		p.Stop()

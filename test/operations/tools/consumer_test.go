@@ -90,7 +90,7 @@ func TestConsoleConsumerCommitsWhatItPrinted(t *testing.T) {
 	}
 
 	var out strings.Builder
-	cmd := exec.Command(real.Binary(t), c.args("console-consumer "+line+"late")...)
+	cmd := exec.Command(real.Binary(t), c.args("console-consumer "+line+"late --commit-on-write")...)
 	cmd.Stdout = &out
 	p := real.Start(t, "late", cmd)
 	p.UntilRunning(time.Minute, "begins at the end", func() bool { return len(offsets(t, k, "late", "t")) == 3 })
@@ -106,7 +106,7 @@ func TestConsoleConsumerCommitsWhatItPrinted(t *testing.T) {
 func TestConsoleConsumerLeavesLostPartitionsAlone(t *testing.T) {
 	c := newCommands(t)
 	c.run("topics --bootstrap-server @B --create --topic t --partitions 2", "")
-	first := real.Start(t, "first", exec.Command(real.Binary(t), c.args("console-consumer --bootstrap-server @B --topic t --group g")...))
+	first := real.Start(t, "first", exec.Command(real.Binary(t), c.args("console-consumer --bootstrap-server @B --topic t --group g --commit-on-write")...))
 	k, err := kgo.NewClient(kgo.SeedBrokers(c.broker), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatal(err)
@@ -179,7 +179,7 @@ func TestConsoleConsumerOutlivesItsCoordinatorsAbsence(t *testing.T) {
 	c := commands{t, b.Addr, b.Keeper, t.TempDir()}
 	c.run("topics --bootstrap-server @B --create --topic t --partitions 1", "")
 	c.run("console-producer --bootstrap-server @B --topic t", "before\n")
-	p := real.Start(t, "consumer", exec.Command(real.Binary(t), c.args("console-consumer --bootstrap-server @B --topic t --group g --from-beginning --max-messages 2")...))
+	p := real.Start(t, "consumer", exec.Command(real.Binary(t), c.args("console-consumer --bootstrap-server @B --topic t --group g --from-beginning --max-messages 2 --commit-on-write")...))
 	p.UntilRunning(time.Minute, "reads", func() bool { return strings.Contains(p.Output(), "before\n") })
 	k, err := kgo.NewClient(kgo.SeedBrokers(c.broker))
 	if err != nil {

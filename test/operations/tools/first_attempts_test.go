@@ -82,7 +82,7 @@ func consumeQueueOfReplacedTopic(t *testing.T, u fixture.User) {
 	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	fixture.Check(t, err)
 	defer out.Close()
-	consumer := u.Command("console-share-consumer replaced -g replaced")
+	consumer := u.Command("console-share-consumer replaced -g replaced --commit-on-write")
 	consumer.Stdout, consumer.Stderr = out, out
 	fixture.Check(t, consumer.Start())
 	defer consumer.Wait()

@@ -46,7 +46,7 @@ func TestExamplesOfRecordsAndGroups(t *testing.T) {
 	s.runExamples("produce", "console-producer")
 	fixture.Equal(t, strings.Fields(c.Run("consume greetings")), "hello", "hello")
 	c.Succeeds("consume copy", "paid", "corrected", "seven")
-	prints("consume", "corrected", "paid", "failed", `"offset":1`)
+	prints("consume", "corrected", "paid", "paid", "failed", `"offset":1`)
 	checkOffset("billing", -1) // the example is a dry run
 	c.Run("consume orders -g billing -n 2")
 	checkOffset("billing", 2)

@@ -33,7 +33,7 @@ func TestConsoleConsumerCommitsNothingThatItCouldNotWrite(t *testing.T) {
 	c.run("topics --bootstrap-server @B --create --topic t --partitions 1", "")
 	fill(t, c.client(), "t", 1, 1000)
 	for _, how := range []string{"--bootstrap-server @B --from-beginning", "--zookeeper @Z --consumer-property auto.offset.reset=smallest"} {
-		line := "console-consumer --topic t --group g " + how
+		line := "console-consumer --topic t --group g --commit-on-write " + how
 		reader, writer, err := os.Pipe()
 		if err != nil {
 			t.Fatal(err)
@@ -59,7 +59,7 @@ func TestConsoleConsumerFollowsARecreatedTopic(t *testing.T) {
 	}
 	var consumers []*real.Process
 	for _, how := range []string{"--topic t", "--topic t --partition 0", "--topic t --group g", "--include ^(?!_).*", "--include ^(?!_).* --group h"} {
-		p := real.Start(t, "consumer", c.command("console-consumer --bootstrap-server @B --from-beginning --max-messages 3 "+how))
+		p := real.Start(t, "consumer", c.command("console-consumer --bootstrap-server @B --from-beginning --max-messages 3 --commit-on-write "+how))
 		p.UntilRunning(time.Minute, how+" reads the old topic", func() bool { return strings.Contains(p.Output(), "old-t\n") })
 		consumers = append(consumers, p)
 	}

@@ -38,7 +38,7 @@ func TestCommandsWithZooKeeperMatchThoseOf08(t *testing.T) {
 	}
 	args := []string{"--zookeeper", b.Keeper, "--topic", "old", "--from-beginning", "--max-messages", "4", "--consumer.config", file}
 	write("ours")
-	mine := consume(ours(append([]string{"console-consumer"}, args...)...))
+	mine := consume(asScript(t, append([]string{"console-consumer"}, args...)))
 	write("theirs")
 	their := consume(real.Java(t, "0.8.2.2", "kafka.tools.ConsoleConsumer", args...))
 	if !slices.Equal(mine, their) || len(mine) != 4 {

@@ -114,7 +114,7 @@ func fill(t *testing.T, addr, zookeeper string, replicas int16) {
 		real.Until(t, time.Minute, "offsets are committed", func() bool { return admin.CommitAllOffsets(t.Context(), group, offsets) == nil })
 	}
 	connect(t, addr, kgo.ConsumerGroup("analytics"), kgo.ConsumeTopics("page-views"), kgo.ClientID("dashboard"), kgo.DisableAutoCommit())
-	real.Start(t, "ZooKeeper consumer", exec.Command(real.Binary(t), "console-consumer", "--zookeeper", zookeeper, "--topic", "payments", "--group", "ledger"))
+	real.Start(t, "ZooKeeper consumer", exec.Command(real.Binary(t), "console-consumer", "--zookeeper", zookeeper, "--topic", "payments", "--group", "ledger", "--commit-on-write"))
 	for _, node := range []string{"/consumers/archiver", "/consumers/archiver/offsets", "/consumers/archiver/offsets/orders", "/consumers/archiver/offsets/orders/0 8",
 		"/" + markup + " " + markup + " world:anyone:cdrwa,digest:app:aGFzaA==:r", "/private x digest:app:aGFzaA==:r"} {
 		barnabas(t, "zookeeper-shell %s create %s", zookeeper, node)

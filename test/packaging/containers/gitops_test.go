@@ -108,7 +108,7 @@ func TestSecureDependencyServesItsApplication(t *testing.T) {
 
 	const login = " --topic orders --command-config /client/client.properties"
 	n.run("seq 10 | kubectl exec -i shop -- barnabas console-producer" + login)
-	n.prints("kubectl exec shop -- barnabas console-consumer --group billing --from-beginning --max-messages 10"+login,
+	n.prints("kubectl exec shop -- barnabas console-consumer --group billing --from-beginning --max-messages 10 --commit-on-write"+login,
 		"total of 10 messages")
 	n.run("kubectl wait job --all --for condition=Complete --timeout 2m")
 	n.run("helm upgrade shop $DIR/shop --wait --wait-for-jobs --set barnabas.apply.revision=2")

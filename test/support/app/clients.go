@@ -64,7 +64,7 @@ func (o Options) command(t testing.TB, args ...string) *exec.Cmd {
 }
 
 func startConsole(t testing.TB, o Options, report func(string)) func(string) {
-	consumer := o.command(t, "console-consumer", "--topic", o.Topic, "--group", o.Group, "--from-beginning")
+	consumer := o.command(t, "console-consumer", "--topic", o.Topic, "--group", o.Group, "--from-beginning", "--commit-on-write")
 	startProcess(t, "console-consumer", consumer, func(value string) { report("received " + value) })
 	producer := o.command(t, "console-producer", "--topic", o.Topic, "--property", "parse.key=true")
 	input := startProcess(t, "console-producer", producer, report)

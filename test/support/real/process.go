@@ -301,11 +301,26 @@ func Run(t testing.TB, limit time.Duration, cmd *exec.Cmd) string {
 }
 
 // Try is Run for a command that may fail. A command that exceeds the limit is killed.
+// The standard output of barnabas is a file, because its consumers refuse to commit into a pipe.
 func Try(t testing.TB, limit time.Duration, cmd *exec.Cmd) (stdout, stderr string, err error) {
 	t.Helper()
 	ranCommand.Store(t.Name(), true)
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
+	if filepath.Base(cmd.Path) == "barnabas" {
+		file, err := os.CreateTemp("", "stdout")
+		if err != nil {
+			t.Fatalf("creating the output file of barnabas failed: %v", err)
+		}
+		defer func() {
+			text, _ := os.ReadFile(file.Name()) // the test finds a missing output
+			stdout = string(text)
+			file.Close()
+			os.Remove(file.Name())
+		}()
+		cmd.Stdout = file
+	}
+
 	cmd.SysProcAttr = dieWithParent()
 	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
