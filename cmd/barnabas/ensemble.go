@@ -16,8 +16,6 @@ import (
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/keeper"
-
-	"github.com/spf13/cobra"
 )
 
 // ensembleFlags make "barnabas zookeeper" a member of a quorum.
@@ -26,20 +24,12 @@ type ensembleFlags struct {
 	voters, listen, observer, logDir string
 }
 
-func (f *ensembleFlags) add(cmd *cobra.Command) {
-	flags := cmd.Flags()
-	flags.IntVar(&f.id, "id", -1, "this server's id in an ensemble (myid)")
-	flags.StringVar(&f.voters, "voters", "", "every voter of an ensemble, as id@host:port with commas (server.N, with its first port)")
-	flags.StringVar(&f.listen, "peer-listen", "", "the address to listen on for the other servers; the default is this server's address")
-	flags.StringVar(&f.observer, "observer", "", "the address of this server, if it replicates without voting and so is not in --voters")
-	flags.StringVar(&f.logDir, "apache-log-dir", "", "the dataLogDir of the Apache ZooKeeper server whose --dir is imported; it is only read")
-
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if flags.Changed("id") != flags.Changed("voters") {
-			return cli.Terse("A member of an ensemble needs both --id and --voters. See %s --help.", cmd.CommandPath())
-		}
-		return nil
+func readEnsemble(a *cli.Args) (*ensembleFlags, error) {
+	if a.Has("id") != a.Has("voters") {
+		return nil, cli.Terse("A member of an ensemble needs both --id and --voters. See barnabas zookeeper --help.")
 	}
+	id, _, err := a.Integer("id", 32)
+	return &ensembleFlags{int(id), a.Text("voters"), a.Text("peer-listen"), a.Text("observer"), a.Text("apache-log-dir")}, err
 }
 
 // open starts a standalone server or a member. failed may be nil.

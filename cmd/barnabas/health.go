@@ -11,46 +11,41 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/launch/preflight"
+	"barnabas/internal/tool/cli"
 
-	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const healthTimeout = 5 * time.Second
 
-func healthCommand() *cobra.Command {
-	var in preflight.Input
-	cmd := &cobra.Command{
-		Use:   "health [server.properties]",
-		Short: "Check that the local broker responds",
-		Long: `Check that the broker with this configuration responds on its listener. The exit
-status is 1 if it does not. It needs no credentials, so it suits a container's
-health check. For readiness and in-sync state use /readyz of http.listen.`,
-		Example: "  barnabas health server.properties",
-		Args:    atMost(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				in.File = args[0]
-			}
-			report := preflight.Load(in)
-			if err := report.Err(); err != nil {
-				return err
-			}
+func healthCommand() *cli.Command {
+	return localCommand("health", "Check that the local broker responds", cli.Action{
+		Operands: "[server.properties]",
+		Details: "The exit status is 1 if the broker with this configuration does not respond on its listener. The check needs no " +
+			"credentials, so it suits a container's health check. For readiness and in-sync state use /readyz of http.listen.",
+		Examples: []string{"barnabas health server.properties"},
+	}, []cli.Option{overrideOption, fromEnvOption}, runHealth)
+}
 
-			listeners := report.Config.Listeners()
-			if report.Config.ControllerOnly() {
-				listeners = report.Config.Quorum().Listeners
-			}
-			l := listeners[max(0, slices.IndexFunc(listeners, func(l config.Listener) bool { return !usesTLS(l) }))]
-			if err := probe(l); err != nil {
-				return fmt.Errorf("listener %s does not respond: %w", l, err)
-			}
-			return nil
-		},
+func runHealth(c *cli.Call) error {
+	in, err := readInput(c)
+	if err != nil {
+		return err
+	}
+	report := preflight.Load(in)
+	if err := report.Err(); err != nil {
+		return err
 	}
 
-	addInputFlags(cmd, &in)
-	return cmd
+	listeners := report.Config.Listeners()
+	if report.Config.ControllerOnly() {
+		listeners = report.Config.Quorum().Listeners
+	}
+	l := listeners[max(0, slices.IndexFunc(listeners, func(l config.Listener) bool { return !usesTLS(l) }))]
+	if err := probe(l); err != nil {
+		return fmt.Errorf("listener %s does not respond: %w", l, err)
+	}
+	return nil
 }
 
 func usesTLS(l config.Listener) bool { return strings.HasSuffix(l.Protocol.String(), "SSL") }

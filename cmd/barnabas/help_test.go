@@ -5,27 +5,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/spf13/cobra"
 )
 
 // The size of a terminal on a laptop.
 const screenLines, screenColumns = 40, 120
-
-// program returns the root command with those that cobra adds when it runs.
-func program() *cobra.Command {
-	cmd := root()
-	cmd.InitDefaultHelpCmd()
-	cmd.InitDefaultCompletionCmd()
-	return cmd
-}
 
 func TestEveryCommandIsListedUnderOneTask(t *testing.T) {
 	var listed, names []string
 	for _, task := range tasks {
 		listed = append(listed, task.all()...)
 	}
-	for _, cmd := range program().Commands() {
+	for _, cmd := range root().Commands() {
 		names = append(names, cmd.Name())
 	}
 
@@ -37,12 +27,9 @@ func TestEveryCommandIsListedUnderOneTask(t *testing.T) {
 
 func TestEveryHelpFitsAScreen(t *testing.T) {
 	paths := []string{""}
-	for _, cmd := range program().Commands() {
+	for _, cmd := range root().Commands() {
 		paths = append(paths, cmd.Name())
-		for _, sub := range cmd.Commands() {
-			paths = append(paths, cmd.Name()+" "+sub.Name())
-		}
-		if definition := definitionOf(cmd); definition != nil && !definition.OwnArgs {
+		if definition := definitionOf(cmd); !definition.OwnArgs {
 			for _, word := range definition.ActionWords() {
 				paths = append(paths, cmd.Name()+" "+word)
 			}
@@ -75,38 +62,19 @@ func TestHelpAllListsEveryCommandAndOption(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, cmd := range program().Commands() {
+	for _, cmd := range root().Commands() {
 		_, section, found := strings.Cut(help, "\n== barnabas "+cmd.Name()+" ==\n")
 		section, _, _ = strings.Cut(section, "\n== ")
 		if !found {
 			t.Errorf("help --all lacks %s", cmd.Name())
 		}
 
-		options := strings.Fields(cmd.Annotations[rareFlags])
-		if definition := definitionOf(cmd); definition != nil {
-			for _, option := range definition.Options {
-				options = append(options, option.Name)
-			}
-		}
-		for _, name := range options {
+		for _, option := range definitionOf(cmd).Options {
+			name := option.Name
 			if !regexp.MustCompile(`(?m)^  (-\w,|   ) --` + regexp.QuoteMeta(name) + `\s`).MatchString(section) {
 				t.Errorf("help --all lacks %s --%s", cmd.Name(), name)
 			}
 		}
-	}
-}
-
-func TestCommandsWithFlagsHaveTheHelpOfTheOthers(t *testing.T) {
-	help, err := run("start", "--help")
-	for _, want := range []string{"Usage: barnabas start [server.properties] [options]\n", "\nOptions:\n", "--override NAME=VALUE", "Default: info."} {
-		if err != nil || !strings.Contains(help, want) {
-			t.Errorf("start --help (%v) = %s\nwant %q", err, help, want)
-		}
-	}
-
-	all, _ := run("help", "--all")
-	if found := regexp.MustCompile(`(?m)^Flags:|--\S+ (string|stringArray|strings|int|int32Slice|duration|VALUE)  `).FindAllString(all, -1); len(found) > 0 {
-		t.Errorf("help --all has %q, want options whose values are named in valueNames", found)
 	}
 }
 
@@ -118,12 +86,22 @@ func TestAMistakeInFlagsGetsAFormThatWorks(t *testing.T) {
 		"start --listeners=x":                    "There is no option --listeners. To set a property, use --override listeners=VALUE.",
 		"health --override":                      "--override needs a value. For example: barnabas health ",
 		"zookeeper --tick-time soon":             `--tick-time takes a duration such as 2s, not "soon".`,
-		"zookeeper --id x":                       `--id takes a whole number, not "x".`,
+		"zookeeper --id x --voters v":            `--id takes a whole number, not "x".`,
 		"check-config a b":                       `Unexpected argument "b". For example: barnabas check-config `,
 		"start a password=secret":                `Unexpected argument "password=...". To set a property, use --override password=VALUE.`,
 		"zookeeper import":                       "--from is missing. For example: barnabas zookeeper import ",
 		"zookeeper --id 1":                       "A member of an ensemble needs both --id and --voters.",
 		"rebuild-metadata --inventory --execute": "--inventory does not go together with --execute.",
+		"zookeeper export --to a --listen b":     "--listen does not apply to export.",
+		"zookeeper --to a":                       "--to does not apply to a server.",
+		"zookeeper export a":                     `Unexpected argument "a".`,
+		"zookeeper --ttl-nodes=no":               `--ttl-nodes takes true or false, not "no".`,
+		"rebuild-metadata a --execute=off":       "--execute takes no value.",
+		"rebuild-metadata a --execute=":          "--execute takes no value.",
+		"import-kraft a --exclude-voter 1,x":     `--exclude-voter takes whole numbers, not "x".`,
+		"start -o json":                          "There is no option -o.",
+		"check-config":                           "Name the node's server.properties file, or pass --from-env.",
+		"--verbose":                              "There is no option --verbose.",
 		"zookeeper exprot":                       `Unexpected argument "exprot". Did you mean export?`,
 	} {
 		if _, err := run(strings.Fields(line)...); err == nil || !strings.HasPrefix(err.Error(), want) {

@@ -167,7 +167,7 @@ func kindOf(file string, stack []ast.Node) hintKind {
 		}
 
 		switch {
-		case field == "Examples", field == "Example":
+		case field == "Examples":
 			return inExample
 		case field == "Command" && strings.HasPrefix(file, "internal/tool/howto/"):
 			return inTask

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"syscall"
 
 	"barnabas/internal/cluster/voters"
@@ -15,47 +16,53 @@ import (
 	"barnabas/internal/launch/preflight"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
-
-	"github.com/spf13/cobra"
+	"barnabas/internal/tool/cli"
 )
 
-func importKRaftCommand() *cobra.Command {
-	in, o := preflight.Input{AnyData: true}, kraft.Options{FS: vfs.OS}
-	var undo bool
-	cmd := &cobra.Command{
-		Use:   "import-kraft [server.properties]",
-		Short: "Import the directories of a stopped KRaft node",
-		Long: `Import the directories of a stopped KRaft node of Kafka 3.3 to 4.4. Run it on
-every broker and controller, in any order, then start them from the same files.
-It deletes nothing. If it is interrupted, run it again. See docs/operate/migration/README.md.`,
-		Example: `  barnabas import-kraft server.properties --dry-run
-  barnabas import-kraft server.properties
-  barnabas import-kraft server.properties --undo`,
-		Args: atMost(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case o.BrokersUndone && !undo:
-				return errors.New("--brokers-undone needs --undo")
-			case len(o.Excluded) > 0 && undo:
-				return errors.New("--exclude-voter cannot be used with --undo")
-			case len(args) == 1:
-				in.File = args[0]
-			case !in.FromEnv && len(in.Overrides) == 0:
-				return errors.New("name the node's server.properties file, or pass --from-env")
-			}
-
-			o.Excluded = slices.Compact(slices.Sorted(slices.Values(o.Excluded)))
-			return importKRaft(cmd.OutOrStdout(), in, o, undo)
+func importKRaftCommand() *cli.Command {
+	return localCommand("import-kraft", "Import the directories of a stopped KRaft node", cli.Action{
+		Operands: "[server.properties]",
+		Details: "The node may be of Kafka 3.3 to 4.4. Run this on every broker and controller, in any order, then start them from " +
+			"the same files. It deletes nothing. If it is interrupted, run it again. See docs/operate/migration/README.md.",
+		Examples: []string{
+			"barnabas import-kraft server.properties --dry-run",
+			"barnabas import-kraft server.properties",
+			"barnabas import-kraft server.properties --undo",
 		},
+	}, []cli.Option{
+		overrideOption, fromEnvOption,
+		{Name: "dry-run", Text: "Only check and report; Kafka may be running."},
+		{Name: "exclude-voter", Arg: "id", Text: "The id of a lost voter, which the first start does not wait for."},
+		{Name: "undo", Text: "Give the directories back to Kafka, unless Barnabas has changed a log."},
+		{Name: "brokers-undone", Text: "With --undo on a controller: it has succeeded on every broker."},
+	}, runImportKRaft)
+}
+
+func runImportKRaft(c *cli.Call) error {
+	a := c.Args
+	o := kraft.Options{FS: vfs.OS, DryRun: a.Has("dry-run"), BrokersUndone: a.Has("brokers-undone")}
+	switch {
+	case o.BrokersUndone && !a.Has("undo"):
+		return errors.New("--brokers-undone needs --undo")
+	case a.Has("exclude-voter") && a.Has("undo"):
+		return errors.New("--exclude-voter cannot be used with --undo")
 	}
 
-	addInputFlags(cmd, &in)
-	flags := cmd.Flags()
-	flags.BoolVar(&o.DryRun, "dry-run", false, "only check and report; Kafka may be running")
-	flags.Int32SliceVar(&o.Excluded, "exclude-voter", nil, "id of a lost voter, which the first start does not wait for")
-	flags.BoolVar(&undo, "undo", false, "give the directories back to Kafka, unless Barnabas has changed a log")
-	flags.BoolVar(&o.BrokersUndone, "brokers-undone", false, "with --undo on a controller: it has succeeded on every broker")
-	return cmd
+	for _, text := range readList(a, "exclude-voter") {
+		id, err := strconv.ParseInt(text, 10, 32)
+		if err != nil {
+			return cli.Terse("--exclude-voter takes whole numbers, not %q.", text)
+		}
+		o.Excluded = append(o.Excluded, int32(id))
+	}
+	o.Excluded = slices.Compact(slices.Sorted(slices.Values(o.Excluded)))
+
+	in, err := requireInput(c)
+	if err != nil {
+		return err
+	}
+	in.AnyData = true
+	return importKRaft(c.Out, in, o, a.Has("undo"))
 }
 
 func importKRaft(out io.Writer, in preflight.Input, o kraft.Options, undo bool) error {

@@ -11,23 +11,22 @@ import (
 	"barnabas/internal/diagnosis/bundle"
 	"barnabas/internal/sys/journal"
 	"barnabas/internal/sys/logburst"
-
-	"github.com/spf13/cobra"
+	"barnabas/internal/tool/cli"
 )
 
-// logFlags are the flags of the subcommands that keep running.
-type logFlags struct{ format, level string }
+// The options of the commands that keep running.
+var (
+	logFormatOption = cli.Option{Name: "log-format", Arg: "format", Default: "text", Values: []string{"text", "json"},
+		Text: "Log as text or json, to standard error."}
+	logLevelOption = cli.Option{Name: "log-level", Arg: "level", Default: "info", Values: []string{"debug", "info", "warn", "error"},
+		Text: "Log from this level on: debug, info, warn or error."}
+)
 
-func (f *logFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.format, "log-format", "text", "log as text or json, to standard error")
-	cmd.Flags().StringVar(&f.level, "log-level", "info", "log from this level on: debug, info, warn or error")
-}
-
-// logger returns the logger, and its level, which may change while it is used.
-func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
+// newLogger returns the logger, and its level, which may change while it is used.
+func newLogger(a *cli.Args) (*slog.Logger, *slog.LevelVar, error) {
 	var level slog.Level
-	if err := level.UnmarshalText([]byte(f.level)); err != nil {
-		return nil, nil, fmt.Errorf("invalid --log-level %q: expected debug, info, warn or error", f.level)
+	if err := level.UnmarshalText([]byte(a.Text("log-level"))); err != nil {
+		return nil, nil, fmt.Errorf("invalid --log-level %q: expected debug, info, warn or error", a.Text("log-level"))
 	}
 	current := &slog.LevelVar{}
 	current.Set(level)
@@ -37,7 +36,7 @@ func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 	out := logburst.NewWriter(os.Stderr, func(lines int) { logger.Warn("log output was stalled; lines were dropped", "lines", lines) })
 	flushLog = func() { out.Flush(10 * time.Second) }
 	lines := io.MultiWriter(&recentLog, journal.ForLog(out, os.Stderr))
-	switch f.format {
+	switch a.Text("log-format") {
 	case "text":
 		logger = slog.New(slog.NewTextHandler(lines, options))
 	case "json":
@@ -49,7 +48,7 @@ func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 		}
 		logger = slog.New(slog.NewJSONHandler(lines, options))
 	default:
-		return nil, nil, fmt.Errorf("invalid --log-format %q: expected text or json", f.format)
+		return nil, nil, fmt.Errorf("invalid --log-format %q: expected text or json", a.Text("log-format"))
 	}
 	return logger, current, nil
 }

@@ -1,15 +1,18 @@
 // Command barnabas is a broker compatible with Apache Kafka's protocol, log files and
 // znodes, with an embedded ZooKeeper-protocol server.
 //
-// This package holds only flags and wiring, one file for each subcommand. The
+// This package holds only options and wiring, one file for each subcommand. The
 // implementations are in internal/broker, internal/zk/keeper and internal/tool.
 package main
 
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime/debug"
+	"slices"
+	"strings"
 
 	"barnabas/internal/sys/journal"
 	"barnabas/internal/tool/cli"
@@ -51,44 +54,66 @@ func main() {
 	}
 }
 
+// root returns the program. Cobra only chooses the command and speaks the shells' protocol for
+// completion. Each command is a cli.Command, which parses its own options.
 func root() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:           "barnabas",
 		Short:         "A Kafka broker in one static binary, with its own ZooKeeper",
-		Version:       version + " (answers as Apache Kafka 3.9.1 in ZooKeeper mode)\ncommit " + revision(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 
 		SuggestionsMinimumDistance: 2,
 
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return unknownCommand(cmd, args)
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }, // so that Args is checked
+		DisableFlagParsing: true,
+		Args:               cobra.ArbitraryArgs,
+		RunE:               runWithoutCommand,
 	}
-	cmd.SetFlagErrorFunc(func(on *cobra.Command, err error) error {
-		if args := on.Flags().Args(); on == cmd && len(args) > 0 { // the flag is of a command that is misspelt
-			return unknownCommand(cmd, args)
+	for _, c := range localCommands(cmd) {
+		wrapped := toolCommand(c, false)
+		if c.Name == "help" { // or cobra would add its own
+			cmd.SetHelpCommand(wrapped)
 		}
-		return flagError(on, err)
-	})
-	cmd.AddCommand(startCommand(), healthCommand(), checkConfigCommand(), zookeeperCommand(), versionCommand())
-	cmd.AddCommand(importKRaftCommand(), chartHookCommand(), rebuildMetadataCommand())
+		cmd.AddCommand(wrapped)
+	}
 	addTools(cmd, os.Args)
-	setHelp(cmd)
 	return cmd
 }
 
-func versionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  atMost(0),
-		Run: func(cmd *cobra.Command, _ []string) {
-			fmt.Fprintf(cmd.OutOrStdout(), "%s version %s\n", cmd.Root().Name(), cmd.Root().Version)
-		},
+// localCommands returns the commands that are no clients.
+func localCommands(root *cobra.Command) []*cli.Command {
+	return []*cli.Command{
+		startCommand(), healthCommand(), checkConfigCommand(), zookeeperCommand(), importKRaftCommand(), rebuildMetadataCommand(),
+		chartHookCommand(), installLinksCommand(), versionCommand(), completionCommand(root), helpCommand(root),
 	}
+}
+
+// runWithoutCommand handles a command line whose words name no command.
+func runWithoutCommand(root *cobra.Command, args []string) error {
+	switch {
+	case len(args) == 0, slices.Contains(args, "--help"), slices.Contains(args, "-h"):
+		printOverview(root.OutOrStdout(), root)
+	case args[0] == "--version", args[0] == "-v":
+		printVersion(root.OutOrStdout())
+	case strings.HasPrefix(args[0], "-"):
+		option, _, _ := strings.Cut(args[0], "=")
+		return cli.Terse("There is no option %s. See barnabas --help.", option)
+	default:
+		return unknownCommand(root, args)
+	}
+	return nil
+}
+
+func versionCommand() *cli.Command {
+	return localCommand("version", "Print the version", cli.Action{Examples: []string{"barnabas version"}}, nil, func(c *cli.Call) error {
+		if err := atMost(c, 0); err != nil {
+			return err
+		}
+		printVersion(c.Out)
+		return nil
+	})
+}
+
+func printVersion(w io.Writer) {
+	fmt.Fprintf(w, "barnabas version %s (answers as Apache Kafka 3.9.1 in ZooKeeper mode)\ncommit %s\n", version, revision())
 }

@@ -14,7 +14,7 @@ import (
 func run(args ...string) (string, error) {
 	cmd := root()
 	var out bytes.Buffer
-	cmd.SetArgs(args)
+	cmd.SetArgs(append([]string{}, args...)) // for nil, cobra would read os.Args
 	cmd.SetOut(&out)
 	cmd.SetErr(&out)
 	err := cmd.Execute()

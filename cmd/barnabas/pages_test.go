@@ -10,8 +10,6 @@ import (
 	"barnabas/internal/tool"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/howto"
-
-	"github.com/spf13/cobra"
 )
 
 //go:generate go test -run TestPages . -update
@@ -20,25 +18,8 @@ var update = flag.Bool("update", false, "write docs/reference/commands and the l
 
 // The pages of the commands that stand for Kafka's scripts come from internal/tool.
 func TestPagesEqualTheHelp(t *testing.T) {
-	help := func(heading string, c *cobra.Command, path ...string) string {
-		text, err := run(append([]string{"help", "--all"}, path...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return fmt.Sprintf("%s %s\n\n```text\n%s```\n", heading, c.CommandPath(), text)
-	}
-	for _, c := range program().Commands() {
-		if c.DisableFlagParsing {
-			continue
-		}
-		file, page := "../../docs/reference/commands/"+c.Name()+".md", help("#", c, c.Name())
-		for _, sub := range c.Commands() {
-			if c.Name() == "completion" { // cobra writes the help for each shell
-				continue
-			}
-			page += help("\n##", sub, c.Name(), sub.Name())
-		}
-		checkPage(t, file, page)
+	for _, c := range localCommands(root()) {
+		checkPage(t, "../../docs/reference/commands/"+c.Name+".md", c.Page())
 	}
 }
 
@@ -48,7 +29,7 @@ func TestPagesHaveAnIndex(t *testing.T) {
 		"[Daily work](../../operate/daily/README.md) has the conventions that they share.\n")
 	for _, task := range tasks {
 		fmt.Fprintf(&page, "\n## %s\n\n| Command | Purpose | Kafka's script |\n|---|---|---|\n", task.title)
-		for _, c := range commandsNamed(program(), task.all()) {
+		for _, c := range commandsNamed(root(), task.all()) {
 			script := ""
 			if definition := tool.Find(c.Name()); definition != nil && definition.Script != "" {
 				script = "`" + definition.Script + "`"

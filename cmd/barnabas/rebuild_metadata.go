@@ -13,16 +13,14 @@ import (
 	"barnabas/internal/launch/preflight"
 	"barnabas/internal/launch/rebuild"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/zookeeper"
-
-	"github.com/spf13/cobra"
 )
 
 // rebuildConnectTimeout bounds the wait for a running ZooKeeper.
 const rebuildConnectTimeout = 15 * time.Second
 
 type rebuildFlags struct {
-	dryRun           bool
 	inventory        bool
 	with             []string
 	execute          bool
@@ -34,45 +32,48 @@ type rebuildFlags struct {
 
 // rebuildMetadataCommand defines "barnabas rebuild-metadata". If both --dry-run and --execute are
 // given, the command only previews.
-func rebuildMetadataCommand() *cobra.Command {
-	in := preflight.Input{AnyData: true}
-	var f rebuildFlags
-	cmd := &cobra.Command{
-		Use:   "rebuild-metadata [server.properties]",
-		Short: "Rebuild the cluster id and topics from the logs of all nodes",
-		Long: `Rebuild the cluster id and the topics of a stopped cluster that has lost its metadata.
-Take an inventory on each other node, and pass those to one node. It previews the
-result unless --execute is given, and changes no log. See docs/recover/lost-metadata.md.`,
-		Example: `  barnabas rebuild-metadata server.properties --inventory > node-2.json
-  barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json
-  barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json --execute`,
-		Args: atMost(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				in.File = args[0]
-			} else if !in.FromEnv && len(in.Overrides) == 0 {
-				return errors.New("name this node's server.properties file, or pass --from-env")
-			}
-			if f.updateTopics && !f.addMissingTopics {
-				return errors.New("--update-topics needs --add-missing-topics")
-			}
-
-			f.execute = f.execute && !f.dryRun
-			return rebuildMetadata(cmd.Context(), cmd.OutOrStdout(), in, f)
+func rebuildMetadataCommand() *cli.Command {
+	return localCommand("rebuild-metadata", "Rebuild the cluster id and topics from the logs of all nodes", cli.Action{
+		Operands: "[server.properties]",
+		Details: "This is for a stopped cluster that has lost its metadata. Take an inventory on each other node, and pass those to " +
+			"one node. It previews the result unless --execute is given, and changes no log. See docs/recover/lost-metadata.md.",
+		Examples: []string{
+			"barnabas rebuild-metadata server.properties --inventory > node-2.json",
+			"barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json",
+			"barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json --execute",
 		},
+	}, []cli.Option{
+		overrideOption, fromEnvOption,
+		{Name: "inventory", Text: "Print the list of this node's logs, for --with on another node."},
+		{Name: "with", Arg: "path", Text: "Another node's inventory, or one of its log directories; may be repeated."},
+		{Name: "execute", Text: "Write the metadata."},
+		{Name: "dry-run", Text: "Only preview, even with --execute."},
+		{Name: "allow-missing", Text: "Go on without nodes or a remote store that are gone; partitions that only they had start empty."},
+		{Name: "add-missing-topics", Text: "Keep restored metadata, and add the topics that it lacks."},
+		{Name: "update-topics", Text: "With --add-missing-topics: also correct the topics that were since recreated, moved, grown or tiered."},
+		{Name: "zookeeper", Arg: "host:port", Text: "The address of a running \"barnabas zookeeper\" to write to, instead of keeper.dir."},
+	}, runRebuildMetadata)
+}
+
+func runRebuildMetadata(c *cli.Call) error {
+	a := c.Args
+	if err := a.Exclude("inventory", "with", "execute", "allow-missing", "add-missing-topics", "zookeeper"); err != nil {
+		return err
 	}
-	addInputFlags(cmd, &in)
-	flags := cmd.Flags()
-	flags.BoolVar(&f.inventory, "inventory", false, "print the list of this node's logs, for --with on another node")
-	flags.StringArrayVar(&f.with, "with", nil, "another node's inventory, or one of its log directories; may be repeated")
-	flags.BoolVar(&f.execute, "execute", false, "write the metadata")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "only preview, even with --execute")
-	flags.BoolVar(&f.allowMissing, "allow-missing", false, "go on without nodes or a remote store that are gone; partitions that only they had start empty")
-	flags.BoolVar(&f.addMissingTopics, "add-missing-topics", false, "keep restored metadata, and add the topics that it lacks")
-	flags.BoolVar(&f.updateTopics, "update-topics", false, "with --add-missing-topics: also correct the topics that were since recreated, moved, grown or tiered")
-	flags.StringVar(&f.zookeeper, "zookeeper", "", "the address of a running \"barnabas zookeeper\" to write to, instead of keeper.dir")
-	cmd.PreRunE = excludeFlags("inventory", "with", "execute", "allow-missing", "add-missing-topics", "zookeeper")
-	return cmd
+	in, err := requireInput(c)
+	if err != nil {
+		return err
+	}
+	in.AnyData = true
+
+	f := rebuildFlags{
+		inventory: a.Has("inventory"), with: a.All("with"), execute: a.Has("execute") && !a.Has("dry-run"), zookeeper: a.Text("zookeeper"),
+		allowMissing: a.Has("allow-missing"), addMissingTopics: a.Has("add-missing-topics"), updateTopics: a.Has("update-topics"),
+	}
+	if f.updateTopics && !f.addMissingTopics {
+		return errors.New("--update-topics needs --add-missing-topics")
+	}
+	return rebuildMetadata(c.Context, c.Out, in, f)
 }
 
 // rebuildMetadata takes an inventory of this node's logs. With --inventory it prints that and

@@ -18,62 +18,43 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/launch/preflight"
 	"barnabas/internal/tool"
-
-	"github.com/spf13/cobra"
+	"barnabas/internal/tool/cli"
 )
 
 // startCommand defines "barnabas start", which runs a broker in the foreground until a signal stops
 // it. If the broker fails, the cause is also reported to systemd.
-func startCommand() *cobra.Command {
-	var in preflight.Input
-	var logs logFlags
-	cmd := &cobra.Command{
-		Use:   "start [server.properties]",
-		Short: "Start a broker",
-		Long: `Start a broker with Kafka's server.properties, or with none.
-
-If zookeeper.connect is unset, the broker runs an embedded ZooKeeper at
-keeper.listen (127.0.0.1:2181) and stores its data under ./barnabas-data. A
-KRaft configuration also runs on the embedded ZooKeeper, which the nodes with the
-role controller replicate; see docs/start/cluster.md.
-
-SIGTERM, SIGINT or SIGHUP starts a controlled shutdown; a second SIGTERM or
-SIGINT exits at once.`,
-		Example: `  barnabas start
-  barnabas start --from-env
-  barnabas start server.properties --override listeners=PLAINTEXT://0.0.0.0:9092 --override advertised.listeners=PLAINTEXT://kafka.example.org:9092`,
-		Args: atMost(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			prepareServer()
-			if len(args) == 1 {
-				in.File = args[0]
-			}
-			logger, level, err := logs.logger()
-			if err != nil {
-				return err
-			}
-
-			err = start(in, logger, level, os.Stdout, untilSignal)
-			if err != nil {
-				notifyFailure(logger, err)
-			}
-			return err
+func startCommand() *cli.Command {
+	return localCommand("start", "Start a broker", cli.Action{
+		Operands: "[server.properties]",
+		Details: "It takes Kafka's server.properties, or none. If zookeeper.connect is unset, the broker runs an embedded ZooKeeper at " +
+			"keeper.listen (127.0.0.1:2181) and stores its data under ./barnabas-data. A KRaft configuration also runs on the " +
+			"embedded ZooKeeper, which the nodes with the role controller replicate; see docs/start/cluster.md.\n\n" +
+			"SIGTERM, SIGINT or SIGHUP starts a controlled shutdown; a second SIGTERM or SIGINT exits at once.",
+		Examples: []string{
+			"barnabas start",
+			"barnabas start --from-env",
+			"barnabas start server.properties --override listeners=PLAINTEXT://0.0.0.0:9092 --override advertised.listeners=PLAINTEXT://kafka.example.org:9092",
 		},
+	}, []cli.Option{overrideOption, fromEnvOption, applyOption, logFormatOption, logLevelOption}, runStart)
+}
+
+func runStart(c *cli.Call) error {
+	in, err := readInput(c)
+	if err != nil {
+		return err
 	}
-	addInputFlags(cmd, &in)
-	addApplyFlag(cmd, &in)
-	logs.add(cmd)
-	return cmd
-}
 
-func addInputFlags(cmd *cobra.Command, in *preflight.Input) {
-	cmd.Flags().StringArrayVar(&in.Overrides, "override", nil, "a property, which overrides the file and the environment; may be repeated")
-	cmd.Flags().BoolVar(&in.FromEnv, "from-env", false, "read KAFKA_* variables as the Confluent, Apache, Bitnami and wurstmeister images do")
-}
+	prepareServer()
+	logger, level, err := newLogger(c.Args)
+	if err != nil {
+		return err
+	}
 
-func addApplyFlag(cmd *cobra.Command, in *preflight.Input) {
-	cmd.Flags().StringArrayVar(&in.Apply, "apply", nil,
-		"a file or directory as for barnabas apply, from which all that is missing is created at startup; may be repeated")
+	err = start(in, logger, level, c.Out, untilSignal)
+	if err != nil {
+		notifyFailure(logger, err)
+	}
+	return err
 }
 
 // loadConfig logs the findings on a configuration, and returns all its errors.

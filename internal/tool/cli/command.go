@@ -32,6 +32,10 @@ type Command struct {
 	Release string
 	// Server is set if Run calls Call.Main, which handles the signals.
 	Server bool
+	// Local is set if the command runs or prepares a node or this program, and is no client. Of the
+	// common options it has only --help. Execute returns its errors unprinted and whole, because they
+	// may list several findings and belong in the node's log.
+	Local bool
 	// OwnArgs is set if Run parses the command line itself.
 	OwnArgs bool
 	// Words, if set, returns the completions of a positional argument that is neither an action nor its operand.
@@ -94,6 +98,9 @@ var CommonOptions = []Option{
 
 // commonOptions returns CommonOptions as this command takes them.
 func (c *Command) commonOptions() []Option {
+	if c.Local {
+		return []Option{{Name: "help", Short: "h", Text: "Show the help."}}
+	}
 	options := slices.Clone(CommonOptions)
 	if c.isScript || c.OwnArgs {
 		for i := range options {
@@ -117,7 +124,7 @@ func (c *Command) AsScript() *Command {
 	return &script
 }
 
-// Execute runs a command line without the command's name. The error is nil,
+// Execute runs a command line without the command's name. Unless the command is Local, the error is nil,
 // ErrReported for the exit status 1, or an *ExitError.
 func (c *Command) Execute(call *Call, args []string) error {
 	if call.Script {
@@ -184,7 +191,7 @@ func (c *Call) run() error {
 	if err != nil {
 		return err
 	}
-	if format != "text" && format != "json" {
+	if _, exists := c.Command.Option("output"); exists && format != "text" && format != "json" {
 		return Terse("--output takes text or json, not %q.", format)
 	}
 	c.JSON = format == "json"
@@ -201,6 +208,13 @@ func (c *Call) report(err error) error {
 		return ErrReported // interrupted by a signal or a closed pipe
 	}
 	var bad *UsageError
+	if c.Command.Local {
+		if errors.As(err, &bad) {
+			return Terse("%s", c.usageLine(bad))
+		}
+		return err
+	}
+
 	var exit *ExitError
 	if c.JSON && err != nil && !errors.Is(err, ErrReported) && !errors.As(err, &exit) {
 		if e := c.PrintJSON(map[string]string{"error": ErrorText(err)}); e != nil {

@@ -32,6 +32,9 @@ func (c *Command) Complete(ctx context.Context, before []string, last string) (w
 		if len(words) > 0 {
 			return words, false
 		}
+		if c.Local && c.Words == nil { // its operands are files
+			return nil, true
+		}
 	}
 	for _, o := range c.optionsAfter(before) {
 		if n := "--" + o.Name; strings.HasPrefix(n, last) {
@@ -96,7 +99,7 @@ func (c *Command) values(ctx context.Context, o Option, before []string, last st
 		all, _ = ProfileNames() // completion shows no errors
 	case o.Property:
 		all = propertyNames(o, before)
-	case strings.Contains(o.Arg, "file"), strings.HasSuffix(o.Name, "-file"):
+	case strings.Contains(o.Arg, "file"), strings.HasSuffix(o.Name, "-file"), o.Arg == "directory", o.Arg == "path":
 		return nil, true
 	}
 	return beginningWith(last, all), false

@@ -119,7 +119,7 @@ func (c *Command) printAction(w io.Writer, action *Action) {
 	}
 	if len(action.Options) > 0 {
 		fmt.Fprintln(w, "\nOptions:")
-		PrintOptions(w, c.optionsOf(action))
+		printOptions(w, c.optionsOf(action))
 	}
 
 	if len(action.Rare) > 0 || c.connectionLine(action) != "" {
@@ -129,16 +129,11 @@ func (c *Command) printAction(w io.Writer, action *Action) {
 		fmt.Fprintln(w, line)
 	}
 	if len(action.Rare) > 0 {
-		PrintRareOptions(w, c.Name, action.Rare)
+		fmt.Fprintln(w, paragraphs(fmt.Sprintf("\"barnabas help --all %s\" also describes %s.", c.Name, namesOf(action.Rare))))
 	}
 
 	fmt.Fprintln(w, "\nExamples:")
 	printExamples(w, action.Examples)
-}
-
-// PrintRareOptions names the options of a command that only "help --all" describes.
-func PrintRareOptions(w io.Writer, command string, names []string) {
-	fmt.Fprintln(w, paragraphs(fmt.Sprintf("\"barnabas help --all %s\" also describes %s.", command, namesOf(names))))
 }
 
 // namesOf returns the first few names of options.
@@ -216,14 +211,14 @@ func (c *Command) PrintAll(w io.Writer) {
 	}
 
 	fmt.Fprintln(w, "\nOptions:")
-	PrintOptions(w, c.sorted())
+	printOptions(w, c.sorted())
 	if c.isScript {
 		fmt.Fprintf(w, "\n\"barnabas %s --help\" has shorter forms, and examples.\n", c.Name)
 	}
 }
 
-// PrintOptions prints each option with its text.
-func PrintOptions(w io.Writer, options []Option) {
+// printOptions prints each option with its text.
+func printOptions(w io.Writer, options []Option) {
 	var rows [][2]string
 	for _, o := range options {
 		head := o.head()

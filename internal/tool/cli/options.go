@@ -105,8 +105,8 @@ func (c *Command) Parse(args []string) (*Args, error) {
 			a.values[name] = nil
 		}
 		switch {
-		case o.Arg == "" && !c.isScript && slices.Contains([]string{"false", "no", "0"}, strings.ToLower(value)):
-			// Kafka's scripts ignore the value, so that --execute=false executes.
+		case o.Arg == "" && given && !c.isScript && name != "version" && !slices.Contains([]string{"true", "t", "yes", "1"}, strings.ToLower(value)):
+			// Kafka's scripts ignore the value, so that --execute=false executes. For --version see mistakesVersion.
 			return a, Terse("--%s takes no value. To turn it off, leave it out.", name)
 		case o.Arg == "" && given:
 			a.trailing = append(a.trailing, trailingWord{word: value, option: name})

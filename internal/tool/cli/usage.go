@@ -49,7 +49,9 @@ func (c *Call) usageLine(bad *UsageError) string {
 	if c.Script { // the examples have short forms that a script lacks
 		return fmt.Sprintf("%s See %s --help.", message, cmp.Or(command.Script, command.Name))
 	}
-	if example := c.nearestExample(message); example != "" {
+	if example := c.nearestExample(message); example != "" && command.Local { // it has no cluster or names to adapt to
+		return message + " For example: " + example
+	} else if example != "" {
 		return message + " For example: " + c.adaptExample(example)
 	}
 	return fmt.Sprintf("%s See barnabas %s --help.", message, command.Name)
