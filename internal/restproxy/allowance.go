@@ -100,6 +100,14 @@ func (a *allowances) acquireEither(ctx context.Context, returnRight func()) (rel
 // areAwaited reports whether any request waits for a turn.
 func (a *allowances) areAwaited() bool { return a.waiting.Load() > 0 }
 
+// areScarce reports whether three quarters of the reserved allowances are in use.
+func (a *allowances) areScarce() bool { return len(a.reserved) >= reservedAllowances*3/4 }
+
+// areExhausted reports whether a request of a further stream would have to wait too.
+func (a *allowances) areExhausted() bool {
+	return len(a.reserved) == reservedAllowances && a.areAwaited()
+}
+
 func (a *allowances) join(s stream) *reservation {
 	a.mu.Lock()
 	defer a.mu.Unlock()

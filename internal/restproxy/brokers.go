@@ -3,6 +3,7 @@ package restproxy
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +16,9 @@ import (
 const (
 	// metadataAge bounds how long keys are hashed by the old count after partitions were added.
 	metadataAge = time.Second
-	// metadataTimeout keeps a frozen broker from using up a request's time. The next attempt asks another.
+	// hedgeAfter is when a lookup asks a further broker. A frozen one would otherwise delay the requests to all topics.
+	hedgeAfter = 500 * time.Millisecond
+	// metadataTimeout ends a lookup that no broker responds to.
 	metadataTimeout = 3 * time.Second
 	// pipelineDepth is how many requests of one connection a Barnabas broker reads ahead. Kafka reads one.
 	pipelineDepth = 64
@@ -41,12 +44,41 @@ type brokers struct {
 	client    *kgo.Client
 	pipelines *pipelines
 	wanted    context.Context // once it has ended, nothing more is sent
+	progress  *progress
 }
 
 func (b brokers) describe(ctx context.Context, topic string, fresh bool) (kmsg.MetadataResponseTopic, error) {
 	if b.wanted.Err() != nil {
 		return kmsg.MetadataResponseTopic{}, errAbandoned
 	}
+
+	type result struct {
+		topic kmsg.MetadataResponseTopic
+		err   error
+	}
+	first := make(chan result, 1)
+	for {
+		// A lookup that is no longer needed goes on. Canceling it would close the connection under those of other requests.
+		go func() {
+			described, err := b.lookUp(context.WithoutCancel(ctx), topic, fresh)
+			select {
+			case first <- result{described, err}:
+			default:
+			}
+		}()
+
+		select {
+		case r := <-first:
+			return r.topic, r.err
+		case <-ctx.Done():
+			return kmsg.MetadataResponseTopic{}, ctx.Err()
+		case <-time.After(hedgeAfter):
+		}
+	}
+}
+
+// lookUp asks one broker. Successive calls go to different ones.
+func (b brokers) lookUp(ctx context.Context, topic string, fresh bool) (kmsg.MetadataResponseTopic, error) {
 	ctx, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
 
@@ -80,5 +112,10 @@ func (b brokers) produce(ctx context.Context, leader int32, request *kmsg.Produc
 		return nil, ctx.Err()
 	}
 
-	return request.RequestWith(ctx, b.client.Broker(int(leader)))
+	response, err := request.RequestWith(ctx, b.client.Broker(int(leader)))
+	isStored := func(p kmsg.ProduceResponseTopicPartition) bool { return p.ErrorCode == 0 }
+	if err == nil && len(response.Topics) == 1 && slices.ContainsFunc(response.Topics[0].Partitions, isStored) {
+		b.progress.acknowledge(response.ThrottleMillis > 0)
+	}
+	return response, err
 }

@@ -15,11 +15,15 @@
 //  5. A password that a broker has accepted is checked again without a turn among new logins.
 //  6. An authenticated request loses its connection to another only if its sender has stalled. One whose
 //     sender has hung up keeps its place and its memory until it ends, so the limits cover it too.
+//  7. When others lack room, old requests keep only a quarter of the connections and of the memory
+//     budget, besides those whose batches are on their way. Only a stream that has old requests is
+//     rejected for that. See backlog.
 //
 // # State
 //
-// The verified logins, the allowances and the memory budget each have a lock of their own, and all
-// are leaves. A request's goroutine owns its records, and waits for the goroutines that send them.
-// After a second, another watches whether the request should give way, and ends with it.
-// [Server.Close] ends the requests and closes the clients.
+// The verified logins, the allowances, the backlog and the memory budget each have a lock of their
+// own, and all are leaves. A request's goroutine owns its records, and waits for the goroutines
+// that send them. After a second, another watches whether the request should give way, and
+// ends with it. Each slow Produce request has one that watches for a new leader. A lookup of metadata
+// can outlive its request by metadataTimeout. [Server.Close] ends the requests and closes the clients.
 package restproxy

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"barnabas/internal/sys/admission"
 )
@@ -30,18 +31,28 @@ type budget struct {
 		sync.Mutex
 		used     int64
 		bySender map[string]int64 // has no zeros
+		denied   time.Time        // when a request last did not fit
 	}
 }
 
 func newBudget(limits *admission.Controller) *budget {
 	b := &budget{}
 	b.mu.bySender = map[string]int64{}
-	b.meter = limits.Meter("rest_request_memory", "", memoryBudget, func() (used, waiting int64) {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		return b.mu.used, 0
-	})
+	b.meter = limits.Meter("rest_request_memory", "", memoryBudget, func() (used, waiting int64) { return b.inUse(), 0 })
 	return b
+}
+
+func (b *budget) inUse() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.used
+}
+
+// wasShort reports whether a request has been denied its memory within the last period.
+func (b *budget) wasShort(period time.Duration) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Since(b.mu.denied) < period
 }
 
 // try gives a sender n bytes, if it could have later ones too and still leave as much free as it
@@ -56,6 +67,7 @@ func (b *budget) try(sender string, held, n, later int64) bool {
 		keepFree = 0
 	}
 	if memoryBudget-b.mu.used-n-later < keepFree {
+		b.mu.denied = time.Now()
 		return false
 	}
 
@@ -71,9 +83,12 @@ type claim struct {
 	wanted        context.Context // its end ends the wait for an allowance
 	sender, topic string
 
-	cost         int64       // includes the allowance
-	endTurn      func()      // releases the allowance
-	hasAllowance atomic.Bool // any goroutine may read it
+	cost    int64  // includes the allowance
+	endTurn func() // releases the allowance
+
+	// Any goroutine may read these.
+	hasAllowance atomic.Bool
+	ofBudget     atomic.Int64 // the cost beyond the allowance
 }
 
 func beyondAllowance(cost int64) int64 { return max(cost-requestAllowance, 0) }
@@ -90,11 +105,12 @@ func (c *claim) take(n, later int64) (err error) {
 	}
 
 	shared := beyondAllowance(c.cost+n) - beyondAllowance(c.cost)
-	if shared > 0 && !c.budget.try(c.sender, beyondAllowance(c.cost), shared, later) {
+	if shared > 0 && !c.budget.try(c.sender, c.ofBudget.Load(), shared, later) {
 		c.budget.meter.Reached("rejecting HTTP produce requests")
 		return errNoMemory
 	}
 	c.cost += n
+	c.ofBudget.Add(shared)
 	return nil
 }
 
@@ -111,7 +127,7 @@ func (c *claim) release() {
 
 // reset forgets the cost so far. The request keeps its allowance, and so need not wait again.
 func (c *claim) reset() {
-	shared := beyondAllowance(c.cost)
+	shared := c.ofBudget.Swap(0)
 	c.cost = 0
 	if shared == 0 {
 		return

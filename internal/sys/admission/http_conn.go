@@ -105,7 +105,7 @@ func (c *HTTPConn) IsAwaited() bool {
 	return waiting > 0
 }
 
-// CloseIfOverdue is for a request that holds something else for which others wait.
+// CloseIfOverdue closes a stalled connection although the port has room. It is for a request whose memory others await.
 func (c *HTTPConn) CloseIfOverdue() {
 	if c != nil && c.overdue(time.Now()) > 0 && !c.waitsForServer() {
 		_ = c.Close()

@@ -98,6 +98,14 @@ func TestAFullProxy(t *testing.T) {
 		})
 	})
 
+	t.Run("requests to a missing topic end soon", func(t *testing.T) {
+		conns := sendBurst(t, proxy, "missing", 2*connectionLimit)
+		proxy.send(http.MethodGet, "/healthz", nil).expect(t, 200)
+		if counts := countStatuses(conns); counts[404] == 0 || counts[404]+counts[503] != len(conns) {
+			t.Errorf("statuses = %v, want 404, or on a slow machine 503", counts)
+		}
+	})
+
 	// The proxy's own timeouts of ten seconds would need over a minute for these.
 	c.CreateTopic("through", 1)
 	for name, obstacle := range map[string]struct {
