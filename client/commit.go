@@ -115,12 +115,22 @@ func (c *Consumer) startHeld() error {
 
 // serveCommit responds to a call of Commit.
 func (c *Consumer) serveCommit(r commitRequest) {
+	c.finishLastRecords()
 	err := c.commitWithTimeout(r.ctx, c.all())
 	if err == nil && len(c.lostOffsets) > 0 {
 		err = c.checkLostOffsets(r.ctx)
 	}
 	clear(c.lostOffsets)
 	r.done <- err
+}
+
+// finishLastRecords makes every record that Next has returned count as consumed.
+func (c *Consumer) finishLastRecords() {
+	for _, list := range c.streams {
+		for _, s := range list {
+			s.finishLast()
+		}
+	}
 }
 
 // checkLostOffsets returns ErrNotOwner unless the group has since committed every lost position.

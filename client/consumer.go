@@ -296,8 +296,8 @@ func (c *Consumer) Commit(ctx context.Context) error {
 }
 
 // Close closes the streams, commits if AutoCommit is on, leaves the group and closes
-// the session. It blocks until all of this is done. It logs a commit that fails; call Commit
-// first to get the error.
+// the session. It blocks until all of this is done. Its commit leaves out each stream's last
+// record of Next, and a failure is only logged. Call Commit first to include those, and to get the error.
 func (c *Consumer) Close() { c.shutdown.Do(c.close) }
 
 func (c *Consumer) close() {

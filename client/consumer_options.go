@@ -99,7 +99,7 @@ type consumerConfig struct {
 
 func defaultConsumerConfig() *consumerConfig {
 	return &consumerConfig{
-		clientID: "", autoCommit: true, commitInterval: time.Minute, commitRetries: 5, hideInternal: true,
+		reset: Smallest, readCommitted: true, autoCommit: true, commitInterval: time.Minute, commitRetries: 5, hideInternal: true,
 		sessionTimeout: 6 * time.Second, connectTimeout: 6 * time.Second, backoff: 2 * time.Second, retries: 4,
 		fetchBytes: 1 << 20, fetchMin: 1, fetchWait: 100 * time.Millisecond, chunks: 2, leaderPause: 200 * time.Millisecond, timeout: -1,
 	}
@@ -131,7 +131,7 @@ func AssignBy(s Strategy) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.strategy = s })
 }
 
-// OffsetReset sets where to start without a valid offset; Largest by default
+// OffsetReset sets where to start without a valid offset; Smallest by default
 // (auto.offset.reset).
 func OffsetReset(r Reset) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.reset = r })
@@ -193,6 +193,7 @@ func NextTimeout(d time.Duration) ConsumerOption {
 
 // ConsumerProperties applies the properties of a Kafka consumer.properties, under their 0.8 or
 // current names; see [ReadProperties]. They override all options but Native.
+// The consumer reads only committed records unless isolation.level is read_uncommitted.
 // A name of 0.8 takes precedence over the current one. Unknown names are logged.
 // security.protocol, ssl.* and sasl.* apply to brokers, on their first listener of that protocol.
 func ConsumerProperties(props map[string]string) ConsumerOption {
@@ -255,6 +256,7 @@ func (c *consumerConfig) readCurrentNames(r *propertyReader) {
 		case "read_committed":
 			c.readCommitted = true
 		case "read_uncommitted":
+			c.readCommitted = false
 		default:
 			r.bad(name, v, "read_committed or read_uncommitted")
 		}

@@ -8,7 +8,7 @@
 // callback. A failure that has none of those is logged, and returned by the next Flush or
 // Close. A caller's context never affects another call's records.
 //
-// [Stream.Process] processes each record at least once. The package writes no files, and
+// A stream with one reader processes each record at least once. The package writes no files, and
 // Close stops its goroutines. docs/develop/go.md has whole programs.
 //
 // Producer:
@@ -26,10 +26,10 @@
 //
 //  4. A partition is consumed only while its owner znode names one of this
 //     consumer's threads and the session is known to be alive.
-//  5. Offsets are committed only for records that Next has returned or a handler of
-//     Process has finished, and for resets. A released partition is never committed. A
-//     partition's offset is committed before its owner znode is deleted, and
-//     read after its owner znode is created.
+//  5. Offsets are committed only for resets, for records that a handler of Process has
+//     finished, and for records of Next once the program has asked for another or called
+//     Commit. A released partition is never committed. A partition's offset is committed
+//     before its owner znode is deleted, and read after its owner znode is created.
 //  6. Assignments are computed from ZooKeeper's content by the pure functions in
 //     assign.go, with the same result as in any other implementation
 //     (kafka.consumer.PartitionAssignor of 0.8.2).
@@ -46,7 +46,9 @@
 //
 // # Differences from Kafka 0.8
 //
-//   - request.required.acks defaults to all, not 0.
+//   - request.required.acks defaults to all, not 0, and a producer is idempotent if it can be.
+//   - auto.offset.reset defaults to smallest, and a consumer reads only committed records.
+//   - A record counts as consumed when the next is asked for, not when it is returned.
 //   - compressed.topics is rejected, because a producer has one codec.
 //   - A rebalance keeps the partitions that stay with the same thread, so that their
 //     records are not consumed twice. Kafka releases every partition.

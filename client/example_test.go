@@ -83,7 +83,7 @@ func ExampleProducerProperties() {
 func ExampleConsumer_Streams() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	consumer, err := client.NewConsumer(ctx, client.ZooKeeper("localhost:2181"), client.Group("bakery"), client.OffsetReset(client.Smallest))
+	consumer, err := client.NewConsumer(ctx, client.ZooKeeper("localhost:2181"), client.Group("bakery"))
 	if err != nil {
 		log.Fatal(err)
 	}

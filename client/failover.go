@@ -58,8 +58,7 @@ func (c *producerConfig) retriesWithoutLimit(idempotent bool) bool {
 	return c.retries >= maxRetries || (unlimitedByDefault && !c.retriesSet)
 }
 
-// readRequestTimeout recognizes settings for quick failover. They are written for Java's
-// producer, and rely on its being idempotent by default.
+// readRequestTimeout recognizes settings for quick failover, which apply only to an idempotent sender.
 func (c *producerConfig) readRequestTimeout(r *propertyReader) {
 	var timeout time.Duration
 	r.ms(&timeout, 1, "request.timeout.ms", "timeout.ms")
@@ -96,10 +95,6 @@ func isRejectedLogin(err error) bool {
 
 // idempotenceChoices returns whether each of the producer's senders is idempotent, in order of preference.
 func (c *producerConfig) idempotenceChoices() []bool {
-	if c.failoverTimeout == 0 && c.command == nil {
-		return []bool{c.idempotent}
-	}
-
 	// kgo accepts a transactional id only together with options that keep idempotence intact.
 	nativeAllows := kgo.ValidateOpts(slices.Concat(c.native, []kgo.Opt{kgo.TransactionalID("probe")})...) == nil
 	// That also rules out AllowIdempotentProduceCancellation, which does no harm to a producer that has

@@ -170,9 +170,10 @@ func DeliveryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.delivery = d })
 }
 
-// Idempotent makes brokers discard duplicates (KIP-98, since 0.11). It requires
-// AllAcks. A record whose outcome is unknown is then retried beyond Retries, until
-// DeliveryTimeout. Off by default, but see ProducerProperties.
+// Idempotent insists on idempotence, with which brokers discard duplicates (KIP-98, since
+// 0.11). It requires AllAcks. Without this option, a producer is idempotent wherever its
+// settings, the broker and the topic allow it; enable.idempotence=false turns that off.
+// With it, a record whose outcome is unknown is retried beyond Retries, until DeliveryTimeout.
 func Idempotent() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.idempotent = true })
 }
@@ -261,8 +262,8 @@ func OnFailed(f func(*SendError)) ProducerOption {
 //
 // socket.connection.setup.timeout.ms together with a request.timeout.ms below 30 s, as
 // "barnabas users create" writes them, asks for quick failover. An early retry could duplicate
-// records, so the producer turns idempotence on. Where its settings or the broker rule that out,
-// it keeps RequestTimeout. The delivery timeout is not shortened.
+// records, so a producer that cannot be idempotent keeps RequestTimeout.
+// The delivery timeout is not shortened.
 func ProducerProperties(props map[string]string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.props = props })
 }

@@ -247,6 +247,7 @@ func (c *Consumer) lose() {
 		return
 	}
 	c.stop(parts)
+	c.finishLastRecords() // the next Commit is meant for them too, and must not report success
 	if lost := uncommitted(parts); len(lost) > 0 {
 		for tp, at := range lost {
 			c.lostOffsets[tp] = max(c.lostOffsets[tp], at)

@@ -175,10 +175,11 @@ func (c *chosenTopic) RequiresConsistency(k *kgo.Record) bool {
 }
 
 func (c *chosenTopic) Partition(k *kgo.Record, n int) int {
-	if s := inFlightOf(k); s.explicit {
+	s := inFlightOf(k)
+	if s.explicit {
 		return int(s.partition)
 	}
-	return c.next.Partition(k, n)
+	return c.next.Partition(k, s.existingPartitions(n))
 }
 
 type chosenBatches struct {
@@ -194,8 +195,12 @@ type chosenBackup struct {
 }
 
 func (c *chosenBackup) PartitionByBackup(k *kgo.Record, n int, iter kgo.TopicBackupIter) int {
-	if s := inFlightOf(k); s.explicit {
+	s := inFlightOf(k)
+	switch {
+	case s.explicit:
 		return int(s.partition)
+	case c.RequiresConsistency(k):
+		n = s.existingPartitions(n) // otherwise iter has n partitions, which all have a leader
 	}
 	return c.backup.PartitionByBackup(k, n, iter)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Producer sends records. It is safe for concurrent use. It goes on after a topic is deleted
-// and recreated, unless it is transactional, or idempotent and the topic has fewer partitions.
+// and recreated, unless it is transactional.
 type Producer struct {
 	config *producerConfig
 
@@ -25,7 +25,7 @@ type Producer struct {
 	callbacks   *callbackQueue
 
 	kafka      *kgo.Client // of the first sender
-	shrunk     shrinkCheck
+	shrunk     shrunkTopics
 	probe      *brokerProbe
 	watchdog   watchdog // runs only for a command
 	unreported unreportedFailures
@@ -94,11 +94,12 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	p.kafka = p.senders[0].batches
 	limits.kafka = p.kafka
 	p.probe = newBrokerProbe(p.kafka)
+	p.shrunk.refreshInterval = c.metadataAge
 
 	// Native may have changed these settings.
 	p.delivery = p.kafka.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
 	p.lingers = p.kafka.OptValue(kgo.ProducerLinger).(time.Duration) > 0 || p.kafka.OptValue(kgo.ManualFlushing).(bool)
-	p.expires = c.delivery > 0 || (p.senders[0].idempotent && c.command == nil)
+	p.expires = c.delivery > 0 || (p.senders[0].idempotent && c.command == nil && !c.limitsUnknownOutcomes())
 	b, isBuiltin := c.partitioner.(builtin)
 	p.custom = !isBuiltin
 	_, p.scala = b.native.(scalaPartitioner)

@@ -79,10 +79,22 @@ func (c *producerConfig) kafkaOptions(idempotent bool) []kgo.Opt {
 
 	if idempotent {
 		opts = append(opts, c.failoverOptions()...)
+		if c.limitsUnknownOutcomes() {
+			opts = append(opts, kgo.AllowIdempotentProduceCancellation())
+		}
 	} else {
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(inFlight))
 	}
 	return append(opts, c.commandOptions(idempotent)...)
+}
+
+// limitsUnknownOutcomes reports whether an idempotent sender's retries and timeouts also end a batch
+// that got no response. A program that has not asked for idempotence expects them to.
+func (c *producerConfig) limitsUnknownOutcomes() bool {
+	if c.command != nil {
+		return c.transactionalID == ""
+	}
+	return !c.idempotent && c.failoverTimeout == 0
 }
 
 // commandOptions leave it to the watchdog to end a command's retries, unless the user has limited them.
@@ -94,9 +106,6 @@ func (c *producerConfig) commandOptions(idempotent bool) []kgo.Opt {
 	// A proxy accepts and closes the connections of a broker that is down. The other requests
 	// end soon, with an error that names the cause, and a record's next retry repeats them.
 	opts := []kgo.Opt{kgo.AlwaysRetryEOF(), kgo.RequestRetries(3)}
-	if idempotent && c.transactionalID == "" {
-		opts = append(opts, kgo.AllowIdempotentProduceCancellation()) // limits also hold without a response
-	}
 	if c.retriesSet {
 		return opts
 	}

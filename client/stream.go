@@ -83,7 +83,7 @@ func sizeOf(records []*kgo.Record) (bytes int) {
 
 // Stream delivers the records of the partitions assigned to one of this consumer's
 // threads. It is safe for concurrent use, but concurrent readers process records out
-// of order.
+// of order, and one's call of Next makes another's record count as consumed.
 //
 // mu guards the queue and the offsets of the owned partitions, so that a record is
 // delivered either before its partition is revoked or not at all.
@@ -107,6 +107,7 @@ type Stream struct {
 		err    error              // the latest other error
 
 		lastOffset int64           // of the last record taken
+		unfinished bool            // the reader may still be working on that record
 		handling   *ownedPartition // the partition of the record that a handler of Process has
 		returned   chan struct{}   // closed when that handler returns; nil unless a release waits
 	}
@@ -121,8 +122,9 @@ func (s *Stream) signal() {
 	s.wake.Wake()
 }
 
-// Next returns the next record, blocking until there is one. The record then counts as
-// consumed, and may be committed before the caller has processed it; see Process. The error is
+// Next returns the next record, blocking until there is one. The record counts as consumed at the
+// next call of Next, Process or Commit. So call Commit before Close, or the group gets the last
+// record again. The error is
 // ErrClosed, ErrTimeout, that of ctx, a rejected login, or a partition's error. After a
 // *kgo.ErrDataLoss, which reports a truncated or recreated log, the stream continues. Each
 // partition's loss is returned by a call of its own.
@@ -152,9 +154,7 @@ func (m *Message) fill(r *kgo.Record) {
 }
 
 // Abandon closes the stream after the last record of Next could not be processed. That
-// record no longer counts as consumed, so the next commit leaves it to the group. This comes too
-// late if a rebalance has committed and released its partition meanwhile: the group then skips
-// the record. Process has no such limit.
+// record does not count as consumed, even at a Commit, and so the group gets it again.
 func (s *Stream) Abandon() {
 	s.close()
 	s.mu.Lock()
@@ -188,7 +188,8 @@ func (s *Stream) await(ctx context.Context, hold bool) (*kgo.Record, error) {
 	}
 }
 
-// All yields records until ctx ends or Next fails. The last pair has the error.
+// All yields records until ctx ends or Next fails. The last pair has the error. A record counts as
+// consumed when the loop continues, so one at which it breaks or returns does not.
 func (s *Stream) All(ctx context.Context) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
 		for {
@@ -203,12 +204,13 @@ func (s *Stream) All(ctx context.Context) iter.Seq2[Message, error] {
 // take returns the next record, if one may be delivered. With hold, the record stays at the
 // head of the queue until finish.
 func (s *Stream) take(ctx context.Context, hold bool) (r *kgo.Record, err error) {
+	s.mu.Lock()
+	s.mu.unfinished = false
 	if err := ctx.Err(); err != nil {
+		s.mu.Unlock()
 		s.signal() // this reader may have received another's wakeup
 		return nil, err
 	}
-
-	s.mu.Lock()
 	if len(s.mu.losses) > 0 || s.mu.err != nil {
 		err = s.takeErrorLocked()
 		s.mu.Unlock()
@@ -233,7 +235,7 @@ func (s *Stream) take(ctx context.Context, hold bool) (r *kgo.Record, err error)
 		return r, nil
 	}
 
-	s.mu.last, s.mu.lastOffset = c.of, r.Offset
+	s.mu.last, s.mu.lastOffset, s.mu.unfinished = c.of, r.Offset, true
 	drained := s.advanceLocked(r)
 	more := len(s.mu.chunks) > 0
 	s.mu.Unlock()
@@ -387,10 +389,21 @@ func (s *Stream) isFull() bool {
 	return s.mu.full
 }
 
-// position returns the offset after the last record taken.
+// finishLast makes the last record of Next count as consumed.
+func (s *Stream) finishLast() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.unfinished = false
+}
+
+// position returns the offset of the first record that does not count as consumed.
 func (o *ownedPartition) position() int64 {
-	o.stream.mu.Lock()
-	defer o.stream.mu.Unlock()
+	s := o.stream
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.unfinished && s.mu.last == o {
+		return min(s.mu.lastOffset, o.next) // next is lower if the log was truncated or replaced
+	}
 	return o.next
 }
 

@@ -40,7 +40,6 @@ func run(ctx context.Context, zookeeper, topics string) error {
 	consumer, err := client.NewConsumer(ctx,
 		client.ZooKeeper(zookeeper),
 		client.Group("bakery"),
-		client.OffsetReset(client.Smallest),
 		client.AutoCommit(5*time.Second),
 		client.Rebalances(30, 2*time.Second), // enough to outlast the session of a crashed member
 		client.OnRebalance(client.Listener{

@@ -49,6 +49,9 @@ func consumeOld(c *cli.Call) error {
 			props["auto.offset.reset"] = "smallest"
 		}
 	}
+	if _, set := props["isolation.level"]; !set && c.Script {
+		props["isolation.level"] = "read_uncommitted" // as in Kafka's script
+	}
 	if a.Has("timeout-ms") {
 		props["consumer.timeout.ms"] = a.Text("timeout-ms")
 	}

@@ -80,7 +80,7 @@ func (e *embedded) join(options ...client.ConsumerOption) (*client.Consumer, *cl
 func (e *embedded) joinOn(topic string, options ...client.ConsumerOption) (*client.Consumer, *client.Stream) {
 	e.t.Helper()
 	defaults := []client.ConsumerOption{
-		client.ZooKeeper(e.ZooKeeper()), client.Group("g"), client.OffsetReset(client.Smallest), client.Logger(quiet),
+		client.ZooKeeper(e.ZooKeeper()), client.Group("g"), client.Logger(quiet),
 		client.SessionTimeout(30 * time.Second), client.Rebalances(1000, 100*time.Millisecond),
 	}
 	c, err := client.NewConsumer(e.ctx, append(defaults, options...)...)

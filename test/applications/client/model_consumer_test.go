@@ -34,9 +34,8 @@ type groupMember struct {
 	network  *network // to ZooKeeper
 	left     int      // records until it leaves
 
-	expired  atomic.Bool  // ZooKeeper has ended its session
-	late     int          // records that it received meanwhile
-	releases atomic.Int64 // of its partitions
+	expired atomic.Bool // ZooKeeper has ended its session
+	late    int         // records that it received meanwhile
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -45,16 +44,10 @@ type groupMember struct {
 func (m *model) startMember(style memberStyle, records int) *groupMember {
 	g := &groupMember{ledger: m.ledger, random: m.fork(), network: newNetwork(m.t), left: records}
 	interval := time.Duration(m.random.IntN(4)) * 10 * time.Millisecond
-	if style == abandons {
-		interval = time.Hour // so that only a release commits
-	}
 	g.consumer, g.stream = m.join(
 		client.ZooKeeper(g.network.relayOf(m.ZooKeeper())),
 		client.SessionTimeout(4*time.Second),
 		client.AutoCommit(interval),
-		client.OnRebalance(client.Listener{
-			BeforeRelease: func(map[string][]int32, func(context.Context) error) { g.releases.Add(1) },
-		}),
 	)
 	var ctx context.Context
 	ctx, g.cancel = context.WithCancel(m.ctx)
@@ -117,7 +110,6 @@ func (g *groupMember) rangeOver(ctx context.Context) {
 
 func (g *groupMember) abandon(ctx context.Context) {
 	for ; ; g.left-- {
-		releases := g.releases.Load()
 		m, err := g.stream.Next(ctx)
 		if err != nil {
 			return
@@ -127,9 +119,6 @@ func (g *groupMember) abandon(ctx context.Context) {
 			continue
 		}
 		g.stream.Abandon()
-		if g.releases.Load() != releases {
-			g.ledger.handle(m) // Abandon documents that it may come too late
-		}
 		return
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// startJob joins with the default reset, under which a missing offset skips records.
+// startJob joins with Largest, under which a missing offset skips records.
 func (m *model) startJob(topic string, storage client.Storage, options ...client.ConsumerOption) (*client.Consumer, *client.Stream) {
 	return m.joinOn(topic, append(options, client.OffsetReset(client.Largest), client.OffsetStorage(storage))...)
 }
@@ -29,6 +29,7 @@ func (m *model) wantResumption(after, topic string, storage client.Storage, want
 	if first.Offset != want {
 		m.t.Errorf("after %s: first offset = %d, want %d", after, first.Offset, want)
 	}
+	real.Until(m.t, time.Minute, "the job commits", func() bool { return job.Commit(m.ctx) == nil })
 }
 
 // crashNewGroup ends a group's first run at its first record, without Close.

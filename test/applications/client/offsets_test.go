@@ -128,7 +128,7 @@ func TestTheLastCommitIsTriedAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	takeSome(t, streams["last"][0], 7)
+	takeSome(t, streams["last"][0], 8) // the last one is unfinished
 	if _, err := zk.SetACL(ctx, path, locked, zookeeper.AnyVersion); err != nil {
 		t.Fatal(err)
 	}
