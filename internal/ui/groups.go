@@ -285,5 +285,9 @@ func getGroupLag(r *request) (any, error) {
 		}
 		return g.Report(r.ctx, r.kafka)
 	}
-	return groups.Explain(r.ctx, r.kafka, r.fetch, describe, groups.SampleInterval)
+	e, err := groups.Explain(r.ctx, r.kafka, r.fetch, describe, groups.SampleInterval)
+	if err != nil {
+		return nil, err
+	}
+	return r.withSinkReasons(e), nil
 }

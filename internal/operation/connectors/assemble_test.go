@@ -220,3 +220,26 @@ func TestOnlyABrokersExplicitDeleteAllowsAChange(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorMakersWorkersWithRESTOwnTheirTasks(t *testing.T) {
+	g := &workerGroup{owners: map[unit]string{{"c", itself}: "a:8083"}}
+	for worker, want := range map[string]State{"A->B": Running, "a:8083/A->B": Running, "b:8083/A->B": Unassigned} {
+		topic := topicWith("s", state("status-connector-c", Running, worker, 1))
+		if got := assemble(topic, g, "")[0].State; got != want {
+			t.Errorf("state that the worker %s reported = %s, want %s", worker, got, want)
+		}
+	}
+}
+
+func TestACauseGoesOnBelowALineThatEndsInAColon(t *testing.T) {
+	for trace, want := range map[string]string{
+		"a.B: x\nCaused by: java.sql.SQLException: Exception chain:\r\nno table t\n\n\tat c.D": "SQLException: Exception chain: no table t",
+		"a.B: failed:\n\tat c.D": "B: failed:",
+		"a.B: failed:":           "B: failed:",
+		"a.B: failed\nmore":      "B: failed",
+	} {
+		if got := rootCause(trace); got != want {
+			t.Errorf("cause of %q = %q, want %q", trace, got, want)
+		}
+	}
+}

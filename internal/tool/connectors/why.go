@@ -11,9 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// noWorker is the cause for a sink without visible workers. The other causes are "connector-" and a state.
-const noWorker groups.Cause = "no-worker"
-
 // ExplainSink prints and returns why the sink of a group does not run. It sends no request for a
 // group that is not named as a sink's, and it never fails "barnabas why".
 func ExplainSink(c *cli.Call, k *kgo.Client, props map[string]string, group string) (reasons []groups.Reason) {
@@ -43,16 +40,9 @@ func ExplainSink(c *cli.Call, k *kgo.Client, props map[string]string, group stri
 	}
 
 	for _, sink := range sinks {
-		reason := groups.Reason{Cause: groups.Cause("connector-" + strings.ToLower(string(sink.State))), Text: "Connector " + sink.Summary()}
-		isRunning := sink.State == connectors.Running
-		switch {
-		case isRunning && sink.HasWorkers():
+		reason, ok := sink.LagReason()
+		if !ok {
 			continue
-		case isRunning:
-			reason.Cause = noWorker
-			fallthrough
-		case !sink.HasWorkers():
-			reason.Text = "No worker of Kafka Connect is visible. " + reason.Text
 		}
 
 		reasons = append(reasons, reason)

@@ -42,6 +42,9 @@ func TestTheCommandsShowAndChangeConnectors(t *testing.T) {
 	checkWhy(t, c.User)
 	checkChanges(t, c.User, replay)
 
+	replay.Report("archive", "PAUSED", "")
+	fixture.Lacks(t, c.Await("why --group connect-archive --interval 1ms", "Connector archive is PAUSED."), "no members", "consumers")
+
 	replay.KillWorkers()
 	c.Succeeds("connectors list", "copy connect-status LOST 0/2")
 	c.Succeeds("why --group connect-copy --interval 1ms", "No worker of Kafka Connect is visible. Connector copy is LOST.")
