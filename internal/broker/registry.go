@@ -16,7 +16,7 @@ func (b *Broker) bindRegistry(context.Context) (err error) {
 		return nil
 	}
 	b.registry, err = registry.Bind(registry.Options{
-		Audit:  b.audit,
+		Audit: b.audit, Clients: &b.clients,
 		Config: b.config, ClusterID: b.info.ClusterID, Listen: b.listen, Advertised: b.listeners.Advertised,
 		Security: b.security, Authorizer: b.authorizer, Admission: b.admission, Logger: b.log.With("part", "registry"),
 	})

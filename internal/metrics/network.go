@@ -155,7 +155,7 @@ func (s *scrape) connections() {
 
 // clientFailures has no labels: barnabas clients names who fails.
 func (s *scrape) clientFailures() {
-	s.out.Counter("barnabas_failed_logins_total", "Failed TLS handshakes and SASL logins.").Sample(float64(s.Clients.FailedLogins()))
+	s.out.Counter("barnabas_failed_logins_total", "Failed TLS handshakes, and failed logins with SASL or at the schema registry.").Sample(float64(s.Clients.FailedLogins()))
 	s.out.Counter("barnabas_rejected_records_total", "Produced records that were rejected with an error that a retry does not cure.").
 		Sample(float64(s.Clients.RejectedRecords()))
 }

@@ -16,6 +16,7 @@ import (
 
 	"barnabas/barnabastest"
 	"barnabas/internal/config"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -98,6 +99,8 @@ func TestLoginsAreThoseOfTheListener(t *testing.T) {
 		a.as("sam", "wrong").run(rejected)
 	}
 	a.as("sam", "first").run(rejected)
+	failing := fixture.UserOf(t, c.Addrs()[0]).Succeeds("clients --failing", "User:sam", "User:reader", "schema registry")
+	fixture.Lacks(t, failing, "nobody")
 
 	client := writeFile(t, "client.properties", "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"+
 		`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="sam" password="second";`+
