@@ -10,7 +10,7 @@ const (
 )
 
 // WatchType is the type field of removeWatches and checkWatches
-// (Watcher.WatcherType of ZooKeeper 3.8).
+// (Watcher.WatcherType of ZooKeeper 3.9).
 type WatchType int32
 
 // The types of watches.
@@ -18,6 +18,9 @@ const (
 	WatchTypeChildren WatchType = 1
 	WatchTypeData     WatchType = 2
 	WatchTypeAny      WatchType = 3
+
+	WatchTypePersistent          WatchType = 4
+	WatchTypePersistentRecursive WatchType = 5
 )
 
 // AddWatchRequest is the request of addWatch, which sets a persistent watch.

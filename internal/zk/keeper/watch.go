@@ -164,9 +164,16 @@ func (c *core) addWatch(cl *client, q *jute.AddWatchRequest) (jute.Record, jute.
 
 // watchesOf handles checkWatches and removeWatches.
 func (c *core) watchesOf(cl *client, op jute.Op, q *jute.WatchTypeRequest) jute.Error {
-	if q.Type < jute.WatchTypeChildren || q.Type > jute.WatchTypeAny {
+	switch q.Type {
+	case jute.WatchTypeChildren, jute.WatchTypeData, jute.WatchTypeAny:
+	case jute.WatchTypePersistent:
+		return c.watchesOfMode(cl, op, q.Path, persistent)
+	case jute.WatchTypePersistentRecursive:
+		return c.watchesOfMode(cl, op, q.Path, recursive)
+	default:
 		return jute.ErrMarshallingError
 	}
+
 	found := false
 	for kind := range watchKinds {
 		if kind == dataWatch && q.Type == jute.WatchTypeChildren || kind == childWatch && q.Type == jute.WatchTypeData {
@@ -182,6 +189,21 @@ func (c *core) watchesOf(cl *client, op jute.Op, q *jute.WatchTypeRequest) jute.
 		return jute.ErrNoWatcher
 	}
 	return jute.OK
+}
+
+// watchesOfMode is watchesOf for the types that ZooKeeper 3.9 added, which select a mode.
+func (c *core) watchesOfMode(cl *client, op jute.Op, path string, wanted watchMode) jute.Error {
+	result := jute.ErrNoWatcher
+	for kind := range watchKinds {
+		if mode, ok := c.watches[kind].byPath[path][cl]; !ok || mode != wanted {
+			continue
+		}
+		result = jute.OK
+		if op == jute.OpRemoveWatches {
+			c.unwatch(kind, path, cl)
+		}
+	}
+	return result
 }
 
 // setWatches restores the watches of a client's earlier connection and immediately

@@ -209,7 +209,9 @@ func (g *generator) op() op {
 		if p == "a" { // it has no parent, and Apache falls over it
 			p = "/a"
 		}
-		return op{op: []jute.Op{jute.OpRemoveWatches, jute.OpCheckWatches}[g.IntN(2)], body: &jute.WatchTypeRequest{Path: p, Type: jute.WatchType(g.IntN(5))}}
+		code := []jute.Op{jute.OpRemoveWatches, jute.OpCheckWatches}[g.IntN(2)]
+		types := []jute.WatchType{0, 1, 2, 3, 6} // Apache 3.8 lacks the types 4 and 5
+		return op{op: code, body: &jute.WatchTypeRequest{Path: p, Type: types[g.IntN(len(types))]}}
 	case n < 75:
 		if g.chance(20) {
 			return op{op: jute.OpReconfig, body: &jute.ReconfigRequest{Members: "x", Config: -1}}
