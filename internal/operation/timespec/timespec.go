@@ -69,26 +69,28 @@ func parseDuration(text string) (total time.Duration, ok bool) {
 // Time parses a point in time:
 //
 //   - a date, with or without a time of day and a UTC offset: 2026-01-02, 2026-01-02 12:00, 2026-01-02T12:00:00.5Z
-//   - now, or today or yesterday, which mean the start of that day
+//   - the same with today or yesterday for the date, or only a time of day, which is today's: yesterday 09:00, 03:00
+//   - now
 //   - a duration, which means that long before now: 90m, or 90m ago
 //
 // zone applies where the text has no UTC offset.
 func Time(text string, now time.Time, zone *time.Location) (time.Time, error) {
 	trimmed := strings.TrimSpace(text)
-	year, month, today := now.In(zone).Date()
-	switch strings.ToLower(trimmed) {
-	case "now":
+	if strings.EqualFold(trimmed, "now") {
 		return now, nil
-	case "today":
-		return time.Date(year, month, today, 0, 0, 0, 0, zone), nil
-	case "yesterday":
-		return time.Date(year, month, today-1, 0, 0, 0, 0, zone), nil
 	}
 	// As a time, 0 could be the epoch as well as now.
 	if age, ok := parseDuration(strings.TrimSuffix(trimmed, " ago")); ok && trimmed != "0" {
 		return now.Add(-age), nil
 	}
-	stamp := strings.ToUpper(strings.Replace(trimmed, " ", "T", 1))
+
+	today := now.In(zone)
+	days := strings.NewReplacer("TODAY", today.Format(time.DateOnly), "YESTERDAY", today.AddDate(0, 0, -1).Format(time.DateOnly))
+	stamp := strings.Replace(days.Replace(strings.ToUpper(trimmed)), " ", "T", 1)
+	if hour, _, hasClock := strings.Cut(stamp, ":"); hasClock && len(hour) <= len("15") {
+		stamp = today.Format(time.DateOnly) + "T" + stamp
+	}
+
 	if at, err := time.ParseInLocation(time.DateOnly, stamp, zone); err == nil {
 		return at, nil
 	}

@@ -35,6 +35,9 @@ func TestTimes(t *testing.T) {
 		"now":                          "2026-02-28T23:00:00Z",
 		"today":                        "2026-02-28T22:00:00Z",
 		"yesterday":                    "2026-02-27T22:00:00Z",
+		"Yesterday 09:00":              "2026-02-28T07:00:00Z",
+		"today 0:30:15Z":               "2026-03-01T00:30:15Z",
+		"03:00":                        "2026-03-01T01:00:00Z",
 		"90m":                          "2026-02-28T21:30:00Z",
 		"1d ago":                       "2026-02-27T23:00:00Z",
 		"2026-01-02":                   "2026-01-01T22:00:00Z",
@@ -47,7 +50,7 @@ func TestTimes(t *testing.T) {
 			t.Errorf("Time(%q) = %v, %v; want %s", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "0", "1767355200000", "-5m", "2026-02-30", "01/02/2026", "2026-01-02T25:00"} {
+	for _, text := range []string{"", "0", "1767355200000", "-5m", "2026-02-30", "01/02/2026", "2026-01-02T25:00", "25:00", "today 9", "yesterdays"} {
 		if got, err := Time(text, now, zone); err == nil || !strings.Contains(err.Error(), "is neither a time") {
 			t.Errorf(`Time(%q) = %v, %v; want "is neither a time"`, text, got, err)
 		}

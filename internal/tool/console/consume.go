@@ -27,7 +27,7 @@ func ConsumeCommand() *cli.Command {
 	return &cli.Command{
 		Name: "consume", Short: "Print or search the records of a topic, or consume them in a group",
 		Long: "With --last the partitions are merged by time; otherwise one partition follows another.\n" +
-			"A time is an age (90m, 7d), now, today, yesterday, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.\n" +
+			"A time is an age (90m, 7d), now, today, yesterday 09:00, 03:00, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.\n" +
 			"With --group it reads the partitions that the group assigns to it. " +
 			"If the registry fails, it stops before the record that needs the schema.\n" + execHelp + "\n" + formatterHelp + "\n" + serdeHelp,
 		Actions: []cli.Action{{

@@ -53,6 +53,7 @@ func TestTheBestMatchComesFirst(t *testing.T) {
 		"retention.ms":            "retention.ms",
 		"list_queues":             "share-groups describe",
 		"dead letter":             "dlq.GROUP",
+		"drain":                   "without downtime",
 		"DLQ":                     "dlq.GROUP",
 		"redriving":               "share-groups replay",
 		"certs":                   "--renew",

@@ -146,7 +146,7 @@ var clusterTasks = []Task{{
 	Page:   "docs/operate/scaling/README.md#add-a-node", InManual: true,
 }, {
 	Phrase:  "remove a node",
-	Words:   "remove-broker remove-node drain retire shrink scale-in scale-down evacuate downsize evict cordon broker node remove",
+	Words:   "remove-broker remove-node retire shrink scale-in scale-down evacuate downsize evict drain cordon broker node remove",
 	Command: "barnabas decommission BROKER -b HOST:PORT",
 	Deletes: true,
 	Page:    "docs/operate/scaling/README.md#remove-a-node", InManual: true,
@@ -162,8 +162,8 @@ var clusterTasks = []Task{{
 	Page:    "docs/operate/scaling/README.md",
 }, {
 	Phrase: "upgrade or restart without downtime",
-	Words: "upgrade restart rolling rolling-restart reboot maintenance update patch downgrade rollback roll-back release stop " +
-		"shutdown bounce downtime",
+	Words: "upgrade restart rolling rolling-restart reboot maintenance drain cordon update patch downgrade rollback roll-back " +
+		"release stop shutdown bounce downtime",
 	Page: "docs/operate/upgrade.md", InManual: true,
 }, {
 	Phrase: "let clients in through NAT or a proxy",
