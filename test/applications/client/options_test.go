@@ -120,6 +120,7 @@ func TestARebalanceReleasesOnlyThePartitionsThatMove(t *testing.T) {
 	_, stream := e.join(client.ConsumerID("a"), client.AutoCommit(0), client.OnRebalance(listener))
 	fixture.Check(t, e.producer().Send(e.ctx, &client.Record{Topic: "t", Partition: new(int32(1))}))
 	e.wantNext(stream, 0)
+	_, _ = stream.Next(ended()) // finishes that record
 	e.join(client.ConsumerID("b"))
 	if got := <-released; !slices.Equal(got, []int32{1}) {
 		t.Errorf("the released partitions are %v", got)
@@ -158,6 +159,7 @@ func TestDualStorageStartsAtTheLargerOffset(t *testing.T) {
 	for offset, storage := range []client.Storage{client.InKafka, client.InBoth, client.InZooKeeper, client.InBoth, client.InKafka} {
 		c, stream := e.join(client.OffsetStorage(storage))
 		e.wantNext(stream, int64(offset))
+		_, _ = stream.Next(ended()) // finishes that record
 		c.Close()
 	}
 }
