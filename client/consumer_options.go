@@ -205,7 +205,7 @@ func (c *consumerConfig) applyProperties() {
 		return
 	}
 	r := newPropertyReader(c.props)
-	r.leniently(func() { c.readCurrentNames(r) }) // first, so that the names of 0.8 take precedence
+	c.readCurrentNames(r) // first, so that the names of 0.8 take precedence
 
 	r.string(&c.zookeeper, "zookeeper.connect")
 	r.string(&c.group, "group.id")

@@ -25,10 +25,8 @@ const (
 // dialTimeout returns 0 if the properties set none. Java's timeout grows from the first
 // property to the second. kgo has one value, which must allow for the slowest connection.
 func (r *propertyReader) dialTimeout() (timeout time.Duration) {
-	r.leniently(func() {
-		r.ms(&timeout, 1, "socket.connection.setup.timeout.ms")
-		r.ms(&timeout, 1, "socket.connection.setup.timeout.max.ms")
-	})
+	r.ms(&timeout, 1, "socket.connection.setup.timeout.ms")
+	r.ms(&timeout, 1, "socket.connection.setup.timeout.max.ms")
 	return timeout
 }
 

@@ -31,13 +31,10 @@ type propertyReader struct {
 	props map[string]string
 	known map[string]bool
 	errs  []error
-
-	lenient bool
-	invalid map[string]string // what was expected of each bad value that was read leniently
 }
 
 func newPropertyReader(props map[string]string) *propertyReader {
-	return &propertyReader{props: props, known: map[string]bool{}, invalid: map[string]string{}}
+	return &propertyReader{props: props, known: map[string]bool{}}
 }
 
 // text returns the value of the first of names that is set.
@@ -54,10 +51,6 @@ func (r *propertyReader) text(names ...string) (name, value string, ok bool) {
 }
 
 func (r *propertyReader) bad(name, value, want string) {
-	if r.lenient {
-		r.invalid[name] = want
-		return
-	}
 	r.errs = append(r.errs, badOption("%s=%s: write %s", name, value, want))
 }
 
@@ -116,22 +109,12 @@ func (r *propertyReader) has(names ...string) bool {
 	return ok
 }
 
-// leniently logs the bad values that read finds, instead of rejecting them. It is for
-// properties that a released version ignored, and so accepted with any value.
-func (r *propertyReader) leniently(read func()) {
-	r.lenient = true
-	read()
-	r.lenient = false
-}
-
 // logIgnored logs the properties that were not applied. Those in noEffect are left to franz-go.
 func (r *propertyReader) logIgnored(logger *slog.Logger, noEffect ...string) {
 	for _, name := range slices.Sorted(maps.Keys(r.props)) {
 		// Java programs keep their serializers' settings in the same file.
 		forSerializers := strings.HasPrefix(name, "schema.registry.") || strings.HasPrefix(name, "basic.auth.")
 		switch {
-		case r.invalid[name] != "":
-			logger.Warn("ignoring property with an invalid value", "name", name, "expected", r.invalid[name])
 		case r.known[name]:
 		case forSerializers:
 			logger.Debug("property has no effect", "name", name)

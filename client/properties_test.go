@@ -83,25 +83,24 @@ func TestIgnoredPropertiesGoToTheDefaultLogger(t *testing.T) {
 	log.SetOutput(&logged) // where slog.Default() writes
 	p, err := NewProducer(ProducerProperties(map[string]string{
 		"bootstrap.servers": "127.0.0.1:1", "topic.metadata.refresh.interval.ms": "-1",
-		"lingr.ms": "5", "send.buffer.bytes": "1", "socket.connection.setup.timeout.ms": "soon",
+		"lingr.ms": "5", "send.buffer.bytes": "1",
 	}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer p.Close(t.Context())
-	for _, name := range []string{"lingr.ms", "send.buffer.bytes", "socket.connection.setup.timeout.ms"} {
+	for _, name := range []string{"lingr.ms", "send.buffer.bytes"} {
 		if !strings.Contains(logged.String(), name) {
 			t.Errorf("the log lacks %s:\n%s", name, &logged)
 		}
 	}
 }
 
-func TestAConsumerPrefersTheNamesOf08AndRejectsNoCurrentOne(t *testing.T) {
+func TestAConsumerPrefersTheNamesOf08(t *testing.T) {
 	c := defaultConsumerConfig()
 	c.logger = slog.New(slog.DiscardHandler)
 	c.props = map[string]string{
 		"auto.commit.enable": "false", "enable.auto.commit": "true", "max.partition.fetch.bytes": "7",
-		"isolation.level": "serializable", "fetch.max.wait.ms": "soon",
 	}
 	c.applyProperties()
 	if len(c.errs) > 0 || c.autoCommit || c.fetchBytes != 7 {
@@ -154,7 +153,7 @@ func TestBootstrapAddressesDropListenerNames(t *testing.T) {
 	}
 }
 
-func TestConsumerPropertiesThatWereOnceIgnoredAcceptAnyValue(t *testing.T) {
+func TestAConsumerRejectsInvalidValuesOfCurrentProperties(t *testing.T) {
 	names := []string{
 		"enable.auto.commit", "max.partition.fetch.bytes", "fetch.max.wait.ms", "request.timeout.ms",
 		"isolation.level", "socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms",
@@ -165,9 +164,14 @@ func TestConsumerPropertiesThatWereOnceIgnoredAcceptAnyValue(t *testing.T) {
 			c.logger = slog.New(slog.DiscardHandler)
 			c.props = map[string]string{"zookeeper.connect": "127.0.0.1:1", "group.id": "g", name: value}
 			c.applyProperties()
-			if err := errors.Join(append(c.errs, c.check()...)...); err != nil {
-				t.Fatal(err)
+			err := errors.Join(append(c.errs, c.check()...)...)
+			if err != nil && strings.Contains(err.Error(), name+"=") {
+				continue
 			}
+			if err != nil || value == "" || value == "soon" {
+				t.Fatalf("%s=%s: error = %v, want one that names the property", name, value, err)
+			}
+
 			kafka, err := (&Consumer{config: c}).connectKafka()
 			if err != nil {
 				t.Fatalf("connecting with %s=%s failed: %v", name, value, err)

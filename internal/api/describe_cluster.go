@@ -100,7 +100,7 @@ func handleDescribeCluster(b *Broker, q *Request) {
 	q.Reply(r)
 }
 
-// asksWhy reads the released encoding of WhyCommand: the topic, in a tagged field of
+// asksWhy reads how 0.12.0 sends adminreq.WhyCommand: the topic, in a tagged field of
 // DescribeCluster. The response then has the same field with the reasons, a JSON list
 // of strings.
 func asksWhy(tags *kmsg.Tags) (topic string, asked bool) {

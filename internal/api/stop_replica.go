@@ -29,23 +29,12 @@ func handleStopReplica(b *Broker, q *Request) {
 	}
 
 	if q.Version == 4 {
-		in.ControllerEpoch = stopReplicaEpoch(q.Body, b.Replicas.ControllerEpoch())
-		in.IsKRaftController = q.Body[4] != 0 // in kmsg's order, that is the epoch's high byte
+		// kmsg swaps two fields of this version:
+		//
+		//	Kafka  controller id (4) | KRaft flag (1) | epoch (4)
+		//	kmsg   controller id (4) | epoch (4) | KRaft flag (1)
+		in.IsKRaftController = q.Body[4] != 0
+		in.ControllerEpoch = int32(binary.BigEndian.Uint32(q.Body[5:]))
 	}
 	serveControl(b, q, in, b.Controlled.StopReplica)
-}
-
-// stopReplicaEpoch returns the controller's epoch in a body of version 4. kmsg swaps it with the flag
-// for a KRaft controller, and so do the requests of releases before 0.8.0, whose flag is zero:
-//
-//	Kafka  controller id (4) | flag (1) | epoch (4)
-//	kmsg   controller id (4) | epoch (4) | flag (1)
-//
-// Kafka's epoch can end in a zero too. It has been seen then, since a controller begins with UpdateMetadata.
-func stopReplicaEpoch(body []byte, seen int32) int32 {
-	epoch := int32(binary.BigEndian.Uint32(body[5:]))
-	if isKafkas := body[8] != 0 || epoch == seen; isKafkas {
-		return epoch
-	}
-	return int32(binary.BigEndian.Uint32(body[4:]))
 }

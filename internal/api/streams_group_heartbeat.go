@@ -109,7 +109,7 @@ func (b *Broker) streamsProtocol(joins bool) *Error {
 	}
 	if joins && b.Peers.AnyLacksAPI(int16(kmsg.StreamsGroupHeartbeat)) {
 		return reject(wire.UnsupportedVersion,
-			"Streams groups need every broker to be Barnabas 0.5.0 or later, with streams in group.coordinator.rebalance.protocols.")
+			"Streams groups need every broker to be Barnabas, with streams in group.coordinator.rebalance.protocols.")
 	}
 	// A broker that has not identified itself may merely be unreachable, and UNSUPPORTED_VERSION
 	// would end the application.

@@ -123,7 +123,7 @@ func (b *Broker) checkFeatureUpdate(version int16, known []feature, u *kmsg.Upda
 	case level > known[i].level && kind != upgradeFeature:
 		reason = "Can't downgrade to a newer version."
 	case level >= 2 && !b.Peers.AllServeTransactionsV2():
-		reason = "A live broker is Kafka or an older Barnabas, or has not responded yet."
+		reason = "A live broker is Kafka, or has not responded yet."
 	}
 
 	if reason == "" {

@@ -34,7 +34,7 @@ func (r *restorer) validationWarnings(c *contents) (warnings []string) {
 		}
 	}
 
-	warnings = appendNamed(warnings, "these topics lose their configs of schema validation, which need Barnabas 0.12.0 or later and "+
+	warnings = appendNamed(warnings, "these topics lose their configs of schema validation, which need Barnabas and "+
 		config.SchemaValidationKey+"=true on every broker", lost)
 	return appendNamed(warnings, "these topics validate schemas that the restore does not bring, "+
 		"so they reject new records until this cluster has those", lacking)

@@ -13,7 +13,7 @@ import (
 
 const (
 	// minPackedPartitions is how many partitions a broker must lead to write packs. The requests for
-	// fewer cost little, and release 0.4.0 can read their objects.
+	// fewer cost little.
 	minPackedPartitions = 16
 	// maxPackTime bounds how long a leader reads for one pack, and maxPackedWait how long it waits for
 	// the tiered records of one partition.

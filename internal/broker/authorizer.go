@@ -47,12 +47,12 @@ func (b *Broker) checkSlashACLs(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, slashSupportWait)
 	defer cancel()
 
-	const needs = "An ACL on a name with a slash needs Barnabas 0.11.0 or later on every live broker"
+	const needs = "An ACL on a name with a slash needs Barnabas on every live broker"
 	for {
-		hasMetadata := len(b.metadata.Cluster().Brokers) > 0 // without it, no broker would seem to be older
+		hasMetadata := len(b.metadata.Cluster().Brokers) > 0 // without it, no broker would seem to run Kafka
 		older, unknown := b.peers.BrokersBelow(wire.Level0_11)
 		if len(older) > 0 {
-			return authorizer.InvalidError(fmt.Sprintf("%s. Upgrade brokers %v first", needs, older))
+			return authorizer.InvalidError(fmt.Sprintf("%s. Migrate brokers %v first", needs, older))
 		}
 		if hasMetadata && len(unknown) == 0 {
 			return nil

@@ -306,6 +306,7 @@ func (b *Broker) checkGroups(p *problems) {
 		p.conflict(low <= mid, s.mid, s.mid+" must be greater than or equal to "+s.low)
 		p.conflict(mid <= high, s.mid, s.mid+" must be less than or equal to "+s.high)
 	}
+	b.checkStreams(p)
 }
 
 // lazyRegexp compiles a pattern on first use, so that startup does not pay for it.

@@ -164,10 +164,6 @@ func (b *Broker) suspicious(key, text string) string {
 		return key + `: principals begin with "User:" (case-sensitive) and are separated by semicolons; anything else matches no client`
 	case key == "authorizer.class.name" && text != "" && len(b.SuperUsers()) == 0 && !b.Bool("allow.everyone.if.no.acl.found"):
 		return "super.users is not set, so brokers and administrators are denied unless stored ACLs allow them"
-	case toleratedMistake(key, text) != "":
-		return key + " is invalid, so its default applies: " + toleratedMistake(key, text)
-	case b.streamsConflicts[key] != "":
-		return key + " is invalid, so its default applies: " + b.streamsConflicts[key]
 	case properties.HasReference(text) && trim(b.static[key]) == text:
 		return key + " contains ${...}, which is used literally because config.providers is not set"
 	case !d.Sensitive() && inlineComment.MatchString(text):

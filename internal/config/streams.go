@@ -2,7 +2,6 @@ package config
 
 import (
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -47,55 +46,14 @@ func orStreams(protocols Validator) Validator {
 	return protocols
 }
 
-// formerlyIgnored are the prefixes of the properties that release 0.4.0 accepted with any value.
-var formerlyIgnored = []string{"group.streams.", "group.consumer.min.assignment.", "group.consumer.max.assignment."}
-
-// toleratedMistake returns what is wrong with the value of such a property, or "". It gets a
-// warning and the default, because an upgrade must not stop a broker that ran before.
-func toleratedMistake(key, text string) string {
-	d := brokerTable.get(key)
-	if d == nil || !slices.ContainsFunc(formerlyIgnored, func(prefix string) bool { return strings.HasPrefix(key, prefix) }) {
-		return ""
-	}
-	_, reason := d.parse(text)
-	return reason
-}
-
-// dropStreamsConflicts removes the streams properties that contradict another, so that their
-// defaults apply, and returns the reason for each. The values in set must be valid on their own.
-func dropStreamsConflicts(set map[string]string) map[string]string {
+// checkStreams rejects the defaults of streams groups that contradict each other.
+func (b *Broker) checkStreams(p *problems) {
 	const (
 		heartbeat   = "group.streams.heartbeat.interval.ms"
 		session     = "group.streams.session.timeout.ms"
 		standbys    = "group.streams.num.standby.replicas"
 		maxStandbys = "group.streams.max.standby.replicas"
 	)
-
-	number := func(key string) int64 {
-		d := brokerTable.get(key)
-		text, ok := set[key]
-		if !ok {
-			text = d.Default
-		}
-		v, _ := d.parse(text)
-		n, _ := v.(int64)
-		return n
-	}
-
-	reasons := map[string]string{}
-	drop := func(key, reason string) {
-		delete(set, key)
-		reasons[key] = reason
-	}
-
-	if number(heartbeat) >= number(session) {
-		drop(heartbeat, "it must be less than "+session)
-	}
-	if number(heartbeat) >= number(session) { // even the default interval is too long
-		drop(session, "it must be greater than "+heartbeat)
-	}
-	if number(standbys) > number(maxStandbys) {
-		drop(standbys, "it must be less than or equal to "+maxStandbys)
-	}
-	return reasons
+	p.conflict(b.Int64(heartbeat) < b.Int64(session), heartbeat, heartbeat+" must be less than "+session)
+	p.conflict(b.Int64(standbys) <= b.Int64(maxStandbys), standbys, standbys+" must be less than or equal to "+maxStandbys)
 }

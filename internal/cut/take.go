@@ -26,7 +26,7 @@ const (
 	stepTimeout = 5 * time.Second
 )
 
-// ErrUnsupported means that a broker is Apache Kafka or an earlier release.
+// ErrUnsupported means that a broker is Apache Kafka.
 var ErrUnsupported = errors.New("not all brokers support consistent cuts")
 
 // Take returns a cut, after up to three attempts. The brokers hold their logs for it until

@@ -29,7 +29,7 @@ import (
 
 // Broker is the components that this package's own sources read.
 type Broker struct {
-	Release    string // such as "0.5.0"
+	Release    string // such as "0.12.0"
 	ID         int32
 	Config     *config.Dynamic
 	Metadata   *metadata.Cache

@@ -16,7 +16,7 @@ import (
 var fsyncDiffers = problem.Define(problem.Definition{
 	Code: "fsync-differs", Severity: problem.Warning,
 	Meaning: "The brokers differ in `log.flush.visible.topics` or `log.flush.transactions`. What survives a power loss then " +
-		"depends on which of them are in sync, and which return. Kafka and releases before 0.7.0 are not compared.",
+		"depends on which of them are in sync, and which return. Kafka brokers are not compared.",
 	Remedy:  "Give every node [the same value](../operate/durability.md#fsync-everything), and restart them one at a time.",
 	Runbook: "docs/operate/durability.md#fsync-everything",
 })

@@ -12,7 +12,7 @@ var (
 	setAsideFiles = problem.Define(problem.Definition{
 		Code: "set-aside-files", Severity: problem.Warning,
 		Meaning: "A follower has truncated its log and [set aside](../recover/set-aside.md) records that may have been committed: " +
-			"after an unclean election, a possible loss, or the drill or failover of a standby, or under a release before 0.6.0. " +
+			"after an unclean election, a possible loss, or the drill or failover of a standby. " +
 			"The uncommitted records that a clean change of leader leaves are not reported, nor are records that a link has copied again.",
 		Remedy: "Read the files, and restore only what the topic lacks with `barnabas restore-records`: " +
 			"neither the records of a drill, nor output that applications write again after a failover. " +

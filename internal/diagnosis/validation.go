@@ -16,20 +16,20 @@ import (
 
 var schemasNotEnforced = problem.Define(problem.Definition{
 	Code: "schema-validation-off", Severity: problem.Warning,
-	Meaning: "A topic's configs ask for schema validation, and a live broker would store any record. It runs Kafka or a release " +
-		"before 0.12.0, or lacks `schema.validation.enable`.",
-	Remedy:  "Upgrade that broker or [set the property](../develop/validation.md#turn-it-on). Or delete the topic's configs.",
+	Meaning: "A topic's configs ask for schema validation, and a live broker would store any record. It runs Kafka, " +
+		"or lacks `schema.validation.enable`.",
+	Remedy:  "Migrate that broker or [set the property](../develop/validation.md#turn-it-on). Or delete the topic's configs.",
 	Runbook: "docs/develop/validation.md#turn-it-on",
 })
 
-// checkValidation reports the topics whose records this broker would not validate, and those that an older
+// checkValidation reports the topics whose records this broker would not validate, and those that a Kafka
 // broker would not. Every broker runs it, because only those with a replica follow a topic's configs.
 func (b *Broker) checkValidation(ctx context.Context) ([]problem.Problem, error) {
 	// A broker that has not identified itself does not respond, which is a problem of its own.
 	older, _ := b.Peers.BrokersBelow(wire.Level0_12)
 	enabled := b.Config.Load().Bool(config.SchemaValidationKey)
 
-	// Without the property, a migration or a rolling upgrade must not read every topic's configs.
+	// Without the property, a migration must not read every topic's configs.
 	var err error
 	var topics []string
 	if enabled && len(older) > 0 {
@@ -46,8 +46,8 @@ func (b *Broker) checkValidation(ctx context.Context) ([]problem.Problem, error)
 		case b.Metadata.Topic(topic) == nil:
 			continue
 		case len(older) > 0:
-			why = fmt.Sprintf("brokers %v run Kafka or a release before 0.12.0", older)
-			remedy.Text = "Upgrade them, or delete the topic's configs of schema validation."
+			why = fmt.Sprintf("brokers %v run Kafka", older)
+			remedy.Text = "Migrate them, or delete the topic's configs of schema validation."
 		case !enabled && b.Replicas.Topic([]byte(topic)) != nil:
 			// It names no broker, so that the replicas' reports are shown as one.
 			why = config.SchemaValidationKey + " is off on a broker with a replica"

@@ -8,7 +8,7 @@ import (
 )
 
 // ChunkSize is the number of topics or groups in one request of a command that describes many. Kafka
-// and Barnabas before 0.10.0 read their znodes one after the other, and have to respond within the
+// reads their znodes one after the other, and has to respond within the
 // client's timeout of 10 s.
 const ChunkSize = 500
 

@@ -2,7 +2,8 @@ package operation
 
 import (
 	"errors"
-	"strings"
+
+	"barnabas/internal/protocol/command"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -57,12 +58,5 @@ func WithoutMessage(err error) error {
 	return err
 }
 
-// LacksAPI reports whether a broker does not have the API that was called. kgo exports no error for it.
-func LacksAPI(err error) bool {
-	if err == nil {
-		return false
-	}
-	text := err.Error()
-	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(text, "broker is too old") ||
-		strings.Contains(text, "request key is unknown")
-}
+// LacksAPI reports whether a broker does not have the API that was called.
+func LacksAPI(err error) bool { return command.LacksAPI(err) }

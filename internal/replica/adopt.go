@@ -358,7 +358,7 @@ func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Comp
 // fetchAfter returns the whole batches that follow a log's end on a follower in a leader
 // epoch. The follower checks that its log has the same prefix (KIP-595). An empty log has no
 // epoch for that, so the follower's must start at its end: only committed records are
-// deleted. Kafka and older releases return only what is below their high watermark.
+// deleted. Kafka returns only what is below its high watermark.
 func (r *repairPeer) fetchAfter(at wire.LogEnd, epoch int32) ([]byte, error) {
 	part := kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, at.Offset, repairFetchBytes

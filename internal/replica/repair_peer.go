@@ -111,8 +111,8 @@ func (r *repairPeer) fetch(id wire.UUID, offset int64, uncommitted bool) ([]byte
 	return nil, errPartitionOmitted
 }
 
-// Compaction asks as a follower does before it appends across a gap. Kafka brokers, and
-// followers of older releases, do not report it.
+// Compaction asks as a follower does before it appends across a gap. Kafka brokers
+// do not report it.
 func (r *repairPeer) Compaction() (wire.Compaction, error) {
 	value, ok, err := r.ask(wire.ExtensionTag, nil)
 	if err != nil {

@@ -90,7 +90,7 @@ func (c Client) Inline() (map[string]string, error) {
 	if name != oauthName {
 		entry = l.entries[slices.IndexFunc(l.entries, hasPassword)]
 	} else {
-		// As options, which the brokers of earlier releases read too.
+		// As options, since only the entry is passed on.
 		entry.Options = c.withGrantProperties(entry.Options)
 	}
 

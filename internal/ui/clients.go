@@ -27,7 +27,7 @@ func getClients(r *request) (any, error) {
 	}
 	found, err := clients.List(r.ctx, r.kafka, table.Selection{}, detailTimeout)
 	if errors.Is(err, command.ErrUnsupported) {
-		return nil, &problem{http.StatusNotImplemented, "These brokers do not list their clients.", "They are Apache Kafka or an earlier release."}
+		return nil, &problem{http.StatusNotImplemented, "These brokers do not list their clients.", "They are Apache Kafka."}
 	}
 	if err != nil {
 		return nil, err

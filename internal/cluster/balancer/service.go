@@ -201,7 +201,7 @@ func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Statu
 }
 
 // admit checks that the goal of an intent can be reached, and returns it with the ids of its topics.
-// Commands send none, because a controller of an earlier release would reject them.
+// Commands send none.
 func (s *Service) admit(ctx context.Context, in mover.Intent, requested balance.Goal) (balance.Goal, error) {
 	if in.Throttle < 0 || slices.ContainsFunc(in.Goal.Remove, func(id int32) bool { return id < 0 }) {
 		return balance.Goal{}, &controller.Error{Code: wire.InvalidRequest, Message: "Throttles and broker ids must not be negative."}

@@ -25,7 +25,7 @@ var deletionBlocked = problem.Define(problem.Definition{
 	Code: "deletion-blocked", Severity: problem.Warning,
 	Meaning: "The deletion of a topic waits for a replica, so its name cannot be used again. The replica's log directory has " +
 		"failed, or its broker is down while the topic has no id, a live broker runs Kafka, or that broker was last seen as Kafka. " +
-		"A controller that runs Kafka or an earlier release does not report this.",
+		"A controller that runs Kafka does not report this.",
 	Remedy: "Start the broker, on an empty disk if need be, or replace its failed disk and restart it. The deletion then completes. " +
 		"If the broker ran Kafka and is retired, [clear its record](../operate/migration/rolling.md#deleting-a-topic-while-a-broker-is-down).",
 	Runbook: "docs/recover/lost-machine.md",

@@ -24,7 +24,7 @@ import (
 // A log directory that was restored from a backup or a snapshot is consistent in itself.
 // So while its replicated logs change, a broker counts up a generation, first in each
 // directory and then in ZooKeeper (invariant 11). A directory below ZooKeeper's count has
-// gone back in time. Kafka and older releases change neither number.
+// gone back in time. Kafka changes neither number.
 
 // generationFile holds the number and a checksum line.
 const generationFile = ".barnabas_generation"

@@ -11,8 +11,8 @@ import (
 
 // This file decides whether a possible loss spares transactions (invariant 14). A replica that was
 // complete and has kept them writes into the state znode how far they reach. The controller passes
-// that on, and the replica that it elects compares its own log with it. Kafka and earlier releases
-// drop the key, and transactions are then reconciled as after any other loss.
+// that on, and the replica that it elects compares its own log with it. Kafka
+// drops the key, and transactions are then reconciled as after any other loss.
 
 // transactionsEnd returns znode.PartitionState.TransactionsEnd for a fence that leaves a partition
 // without a leader. wasComplete is whether the state lists this replica as in sync or eligible.

@@ -8,10 +8,11 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Tag is a tagged field that only Barnabas knows. In an AlterPartitionReassignments
-// request it holds an [Intent]; in ListPartitionReassignments it is empty. Both responses
-// then carry a [Status]. All are JSON. On a partition of the former it is empty and marks a
-// planned move, which the controller rejects while the partition is offline.
+// Tag is a tagged field that only Barnabas knows. On a partition of an AlterPartitionReassignments request
+// it is empty and marks a planned move, which the controller rejects while the partition is offline.
+//
+// The tools of 0.12.0 also send it in place of SubmitCommand and StatusCommand. In that request it then holds
+// an [Intent], and in ListPartitionReassignments it is empty. Both responses carry a [Status]. All are JSON.
 const Tag = wire.ExtensionTag + 32
 
 // Intent is what an operator has asked for. The controller stores it in ZooKeeper.
@@ -133,7 +134,7 @@ type Status struct {
 	Intent    *Intent  `json:"intent,omitempty"`
 	Progress  Progress `json:"progress"`
 	DiskLimit int      `json:"disk_limit"`
-	// Totals is nil before release 0.8.0, whose predecessors can only cancel all moves.
+	// Totals is always set, since the commands of 0.12.0 otherwise take the controller for an older one.
 	Totals *Totals `json:"totals,omitempty"`
 	// Problems are the failure detector's findings, which the status command shows.
 	Problems []string `json:"problems,omitempty"`

@@ -69,7 +69,7 @@ type Clock struct {
 // reading is a peer's response. Its age is measured on the monotonic clock, so a step of
 // this broker's wall clock shows at once.
 type reading struct {
-	time     time.Time // zero from Kafka, older releases and invalid clocks
+	time     time.Time // zero from Kafka and invalid clocks
 	received time.Time
 }
 

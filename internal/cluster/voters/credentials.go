@@ -187,7 +187,7 @@ func (k *credentials) admitsPeers() error {
 }
 
 // soleVoterWarnings names the listeners that expose the metadata of a single node, whose
-// operator may not expect a second port: releases before 0.3.0 did not open it.
+// operator may not expect a second port.
 func soleVoterWarnings(c *config.Broker) (warnings []string) {
 	for _, l := range c.Quorum().Listeners {
 		if c.Exposes(l) && !c.Bool(config.AllowUnauthenticated) {

@@ -5,7 +5,7 @@ import "barnabas/internal/coordinator/txn"
 // Outcomes that follow from the lack of responses.
 const (
 	pending txn.Outcome = "pending" // a coordinator may respond later
-	// unsupported means that the only coordinators without a response run Kafka or an earlier release.
+	// unsupported means that the only coordinators without a response run Kafka.
 	unsupported txn.Outcome = "unsupported"
 )
 

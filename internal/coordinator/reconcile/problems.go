@@ -28,7 +28,7 @@ var transactionHanging = problem.Define(problem.Definition{
 	Code: "transaction-hanging", Severity: problem.Degraded,
 	Meaning: "A partition has an open transaction that no coordinator will end, so `read_committed` consumers stop before it. " +
 		"With `log.roll.by.retention.enable`, it also holds back retention until disk space is low. " +
-		"Either no known loss explains it, or it was open at a loss and its coordinator may run Kafka or an earlier release.",
+		"Either no known loss explains it, or it was open at a loss and its coordinator may run Kafka.",
 	Remedy:  "Abort it with `barnabas transactions abort`.",
 	Runbook: "docs/operate/durability.md#after-a-possible-loss",
 })
@@ -136,7 +136,7 @@ func (f *finding) problem() (problem.Problem, bool) {
 		return problem.Problem{}, false
 	case outcome == unsupported:
 		abort.Text = "Finish the upgrade, which reconciles it. If it stays open beyond its timeout, the command aborts it."
-		cause := f.describe() + " was open at a possible loss, and its coordinator may run Kafka or an earlier release"
+		cause := f.describe() + " was open at a possible loss, and its coordinator may run Kafka"
 		return transactionHanging.New(resource, cause, abort), true
 	}
 	abort.Text = "Start the brokers of the transaction coordinators instead, if you can. The command aborts it."

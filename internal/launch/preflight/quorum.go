@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"barnabas/internal/cluster/voters"
+	"barnabas/internal/diagnosis/survey"
 	"barnabas/internal/security/zkauth"
 	"barnabas/internal/zk/zookeeper"
 
@@ -47,7 +48,8 @@ func (r *Report) inspectQuorum(ctx context.Context) error {
 	connecting, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if err := zk.Start(connecting); err != nil {
-		return fmt.Errorf("cannot connect to the voters at %s: %w", o.Connect, err)
+		// They have just described the quorum. Those of the first releases with one do not understand this connection.
+		return fmt.Errorf("cannot connect to the voters at %s: %w. They may run %s. If so: %s", o.Connect, err, survey.TooOld, survey.UpgradeWays)
 	}
 
 	return r.inspectZnodes(ctx, zk)

@@ -70,6 +70,6 @@ func brokerLacksGroupsClaim(ctx context.Context, k kmsg.Requestor, id int32) boo
 		}
 	}
 
-	// 0.11.0 does not list the claim even if it is set.
+	// Kafka does not list the claim even if it is set.
 	return listsClaim || !hasOAuth
 }

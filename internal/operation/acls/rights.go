@@ -14,14 +14,14 @@ import (
 )
 
 // ClusterRights returns what the client may do on the cluster, so that optional requests need not
-// be denied. Apache Kafka and earlier releases log one denial if the client lacks Describe.
+// be denied. Apache Kafka logs one denial if the client lacks Describe.
 func ClusterRights(ctx context.Context, k *kgo.Client) (acl.Operations, error) {
 	rights, _, err := ReportedClusterRights(ctx, k)
 	return rights, err
 }
 
 // ReportedClusterRights is ClusterRights that also says whether the result is complete. Apache Kafka
-// and earlier releases report no rights to a client that lacks Describe, whichever others it has.
+// reports no rights to a client that lacks Describe, whichever others it has.
 func ReportedClusterRights(ctx context.Context, k *kgo.Client) (rights acl.Operations, complete bool, err error) {
 	err = command.Call(ctx, k.Request, adminreq.RightsCommand, struct{}{}, &rights)
 	if !errors.Is(err, command.ErrUnsupported) {

@@ -112,11 +112,9 @@ func (r Request) changes(current configs.Values, isNew bool) map[string]string {
 	return set
 }
 
-// removals returns the configs to remove from a group that has these now. A delay of 0 is not stored,
-// because releases before 0.11.0 reject every change to a group that has the key.
+// removals returns the configs to remove from a group that has these now. A delay of 0 is not stored.
 func (r Request) removals(current configs.Values) []string {
-	_, isListed := current[config.ShareDelayKey] // such a release does not say whether the group has it
-	if r.Delay != nil && *r.Delay == 0 && (overrides(current, config.ShareDelayKey) || !isListed) {
+	if r.Delay != nil && *r.Delay == 0 && overrides(current, config.ShareDelayKey) {
 		return []string{config.ShareDelayKey}
 	}
 	return nil

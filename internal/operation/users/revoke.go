@@ -38,14 +38,14 @@ type Revoked struct {
 	Confirmed []int32 `json:"confirmed,omitempty"`
 	// Unreachable brokers end it when they reach ZooKeeper again.
 	Unreachable []int32 `json:"unreachable,omitempty"`
-	// Unsupported brokers are Kafka or an earlier release, and keep their connections.
+	// Unsupported brokers are Kafka, and keep their connections.
 	Unsupported []int32 `json:"unsupported,omitempty"`
 }
 
 // Warnings returns a sentence, without its capital, for each place where the access may remain.
 func (r Revoked) Warnings(user string) (warnings []string) {
 	for _, id := range r.Unsupported {
-		warnings = append(warnings, fmt.Sprintf("broker %d is Kafka or a release before 0.6.0, so the open connections of %s remain there until it restarts.", id, user))
+		warnings = append(warnings, fmt.Sprintf("broker %d is Kafka, so the open connections of %s remain there until it restarts.", id, user))
 	}
 	nobodyRevokes := len(r.Unsupported) > 0 && len(r.Confirmed) == 0
 	for _, id := range r.Unreachable {
@@ -68,7 +68,7 @@ func PlanRevocation(ctx context.Context, client *kgo.Client, name string) (*Revo
 		return nil, err
 	}
 	if len(r.able) == 0 {
-		return nil, reject("Nothing was changed: the brokers are Kafka or a release before 0.6.0, which cannot revoke access. " +
+		return nil, reject("Nothing was changed: the brokers are Kafka, which cannot revoke access. " +
 			"Change the password without revoking, and restart them one at a time.")
 	}
 	_, err = awaitController(ctx, client) // for the change of the password, which follows
@@ -152,7 +152,7 @@ type statusReply struct {
 }
 
 func (s statusReply) unsupported() bool {
-	return errors.Is(s.err, command.ErrUnsupported) || operation.LacksAPI(s.err)
+	return errors.Is(s.err, command.ErrUnsupported)
 }
 
 // askAll returns a reply for each broker, the fastest first. After a success, the others have only

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"barnabas/internal/protocol/wire"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -21,6 +23,16 @@ const MaxRequest = 960 << 10
 
 // ErrUnsupported means that the broker does not know the command.
 var ErrUnsupported = errors.New("the broker does not support this command: it is Apache Kafka or an earlier release")
+
+// LacksAPI reports whether a broker does not have the API that was called. kgo exports no error for it.
+func LacksAPI(err error) bool {
+	if err == nil {
+		return false
+	}
+	text := err.Error()
+	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(text, "broker is too old") ||
+		strings.Contains(text, "request key is unknown")
+}
 
 // Error is a broker's rejection of a command.
 type Error struct {
@@ -70,6 +82,9 @@ func Call(ctx context.Context, send Sender, name string, in, out any) error {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(Tag, append([]byte(formatLabel(name, needed.Since)+" "), body...))
 	response, err := send(ctx, request)
+	if LacksAPI(err) { // Kafka before 2.8
+		return fmt.Errorf("%w (%w)", ErrUnsupported, err)
+	}
 	if err != nil {
 		return err
 	}

@@ -70,7 +70,7 @@ func callController(ctx context.Context, client *kgo.Client, name string, in, ou
 				return nil, wire.NotController
 			}
 			response, err := to(controller)(ctx, r)
-			unreachable = err != nil
+			unreachable = err != nil && !LacksAPI(err)
 			return response, err
 		}, name, in, out)
 		if retry := unreachable || errors.Is(err, wire.NotController); !retry || time.Now().After(deadline) {

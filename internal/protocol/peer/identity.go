@@ -50,7 +50,7 @@ func (c *Conn) handshake(ctx context.Context, address string) error {
 	return err
 }
 
-// verifyOlder checks a Kafka broker or an older release, as far as its APIs and ACLs allow.
+// verifyOlder checks a Kafka broker, as far as its APIs and ACLs allow.
 func (c *Conn) verifyOlder(ctx context.Context, versions *Versions) error {
 	// Unlike Metadata, DescribeCluster never waits for the controller, which may be the caller.
 	if versions.Serves(int16(kmsg.DescribeCluster)) {

@@ -36,7 +36,7 @@ type Position struct {
 	// Rough spares an idle log from being loaded. Its markers may then count as records.
 	Rough bool `json:"rough,omitempty"`
 	// ShareGroup, if set, leaves out the records that this group's members hold, and counts from the
-	// end of its delay. Release 0.8.0 ignores it, and so does any leader for a caller without Describe on the group.
+	// end of its delay. A leader ignores it for a caller without Describe on the group.
 	ShareGroup string `json:"share_group,omitempty"`
 	// InFlight counts the records that the members of ShareGroup hold after all.
 	InFlight bool `json:"in_flight,omitempty"`
@@ -72,7 +72,7 @@ type Sender func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Respon
 type Ages map[Position]time.Duration
 
 // Ask queries the leaders in parallel, until ctx ends. The result lacks the positions of a leader
-// that does not respond, or is Apache Kafka or an earlier release.
+// that does not respond, or is Apache Kafka.
 func Ask(ctx context.Context, send Sender, byLeader map[int32][]Position) Ages {
 	// The channel has room for every response, since a late one has no receiver.
 	commands := 0

@@ -1,7 +1,7 @@
 package wire
 
 // PipelineTag carries pipelined replication in Fetch v12 and later, between Barnabas
-// brokers. Kafka and older releases ignore it in a request and never send it.
+// brokers. Kafka ignores it in a request and never sends it.
 //
 //	request                 FetchMode int8
 //	response                microseconds for which the leader held the request, int64

@@ -26,7 +26,7 @@ import (
 type absentBrokers struct {
 	known    []assign.BrokerRack
 	cordoned []int32
-	outdated []int32 // the live brokers whose release does not support absent replicas
+	outdated []int32 // the live brokers without process.roles, which do not support absent replicas
 }
 
 func (a absentBrokers) usable() []assign.BrokerRack {
@@ -46,7 +46,7 @@ func (a absentBrokers) obstacles() (text string) {
 		for _, broker := range a.known {
 			down = append(down, broker.ID)
 		}
-		text += fmt.Sprintf(" Brokers %s are down: start them, or upgrade brokers %s.", joinIDs(down), joinIDs(a.outdated))
+		text += fmt.Sprintf(" Brokers %s are down: start them, or give brokers %s process.roles.", joinIDs(down), joinIDs(a.outdated))
 	}
 	return text
 }

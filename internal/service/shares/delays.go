@@ -25,9 +25,8 @@ var (
 	})
 	delayUnsupported = problem.Define(problem.Definition{
 		Code: "share-delay-unsupported", Severity: problem.Warning,
-		Meaning: "A share group has a [delay](../develop/queues.md#delayed-jobs), and a live broker is older than Barnabas 0.11.0. " +
-			"That broker delivers the jobs of the partitions that it leads at once.",
-		Remedy:  "Upgrade that broker, and stop the group's workers until then. Before a rollback, or if the group was deleted, remove its delay.",
+		Meaning: "A share group has a [delay](../develop/queues.md#delayed-jobs), and a live broker runs Kafka, which does not apply it.",
+		Remedy:  "Finish the migration, or remove the delay. A deleted group keeps its delay too.",
 		Runbook: "docs/develop/queues.md",
 	})
 )
@@ -46,7 +45,7 @@ type DelaySources struct {
 }
 
 // DelayProblems returns the delays that cannot work as they are set. Brokers reject a delay while one of them
-// is too old, and share-groups create one that is too long, but either can come about afterwards.
+// runs Kafka, and share-groups create one that is too long, but either can come about afterwards.
 func (s *Service) DelayProblems(ctx context.Context, from DelaySources) (all []problem.Problem) {
 	delays := from.Delays()
 	if len(delays) == 0 {
@@ -55,11 +54,8 @@ func (s *Service) DelayProblems(ctx context.Context, from DelaySources) (all []p
 
 	if old, _ := from.BrokersBelow(wire.Level0_11); len(old) > 0 {
 		for _, group := range slices.Sorted(maps.Keys(delays)) {
-			cause := fmt.Sprintf("brokers %v ignore the delay of share group %s, and deliver its jobs at once", old, group)
-			remedy := problem.Remedy{
-				Text: "Upgrade them to Barnabas 0.11.0 or later, and stop the group's workers until then. " +
-					"Before a rollback, or if the group was deleted, remove its config " + config.ShareDelayKey + ".",
-			}
+			cause := fmt.Sprintf("brokers %v ignore the delay of share group %s", old, group)
+			remedy := problem.Remedy{Text: "Finish the migration, or remove the group's config " + config.ShareDelayKey + "."}
 			all = append(all, delayUnsupported.New(problem.Resource{Kind: problem.KindGroup, Name: group}, cause, remedy))
 		}
 	}

@@ -134,7 +134,7 @@ func (s *Service) Forget(id string) {
 	})
 }
 
-// tell sends a command on which only reports depend. The broker may be down, or of an earlier release.
+// tell sends a command on which only reports depend. The broker may be down.
 func (s *Service) tell(ctx context.Context, broker int32, name string, request any) {
 	send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) { return s.o.Tell(ctx, broker, r) }
 	if err := command.Call(ctx, send, name, request, new(struct{})); err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // transactionsEntry, in the high watermark checkpoint, records that the log directory fsyncs its
-// transactions. No topic can have this name, so Kafka and older releases drop the entry with their
+// transactions. No topic can have this name, so Kafka drops the entry with its
 // first checkpoint. It is outside the checksum, as those releases expect of such a name.
 var transactionsEntry = wire.TopicPartition{Topic: "#fsync-transactions"}
 

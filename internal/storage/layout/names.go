@@ -157,7 +157,7 @@ func UniqueName() string {
 //
 // Checkpoints create and raise the mark. Whatever would leave another kind of gap above
 // it first raises or removes it. A log without a durable mark syncs before it rolls. A
-// clean shutdown removes the mark; Kafka and older releases ignore the file.
+// clean shutdown removes the mark; Kafka ignores the file.
 const MarkPrefix = ".barnabas_unsynced."
 
 func ParseMark(name string) (int64, bool) {

@@ -82,7 +82,7 @@ func runAcknowledgeLoss(c *cli.Call) error {
 	})
 }
 
-// acknowledgeOnAll skips brokers that run Kafka or an earlier release, unless all do.
+// acknowledgeOnAll skips brokers that run Kafka, unless all do.
 func acknowledgeOnAll(c *cli.Call, k *kgo.Client, brokers []int32, request adminreq.AcknowledgeRequest) (adminreq.Acknowledged, error) {
 	var total adminreq.Acknowledged
 	var failures []error

@@ -79,7 +79,7 @@ func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) bool {
 		return false
 	}
 
-	// Brokers that report no rights are too old to validate.
+	// Brokers that report no rights run Kafka, which does not validate.
 	showsConfigs := func(t kmsg.MetadataResponseTopic) bool {
 		return t.ErrorCode == 0 && acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
 	}

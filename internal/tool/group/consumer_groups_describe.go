@@ -24,13 +24,8 @@ func describeGroups(c *cli.Call, admin cluster) error {
 		groups.AddBacklogs(c.Context, admin.kafka, reports)
 	}
 
-	for i := range reports {
-		r := &reports[i]
-		switch {
-		case r.Exists():
-		case c.Script:
-			r.TotalLag = new(int64) // released output
-		default:
+	for _, r := range reports {
+		if !r.Exists() && !c.Script {
 			c.Notef("%s", unknownGroup(c, admin, r.Group))
 		}
 	}

@@ -183,7 +183,7 @@ func (s *schemasCall) sendParts(parts []catalog.Copy, dryRun bool) (sum catalog.
 		err := s.registry.Do(ctx, http.MethodPost, "/"+catalog.CopyPath, part, &result)
 		cancel()
 		if hasStatus(err, http.StatusNotFound, http.StatusMethodNotAllowed) {
-			return sum, errors.New("the target must be the registry of Barnabas 0.5.0 or later")
+			return sum, errors.New("the target must be the registry of Barnabas")
 		}
 		if err != nil && !dryRun {
 			return sum, fmt.Errorf("the copy is incomplete; repeat it once this is resolved: %w", explainRegistry(err))

@@ -63,7 +63,7 @@ func ACLTypePath(resourceType string, pattern PatternType) string {
 }
 
 // ACLSlash stands for a slash in a stored resource name, since a znode's name cannot have one. It is U+2AFD, DOUBLE
-// SOLIDUS OPERATOR. Kafka and releases before 0.11.0 load such a name as it is, so its ACLs match nothing there.
+// SOLIDUS OPERATOR. Kafka loads such a name as it is, so its ACLs match nothing there.
 const ACLSlash = "⫽"
 
 // storedName is the resource's name in its path and in its notifications. The two must agree, because a broker that
@@ -86,8 +86,8 @@ type ACLEntry struct {
 }
 
 // EncodeACLs writes the data of an ACL node, version 1. A resource without
-// rules has no node. Kafka 3.9 and releases before 0.4.0 cannot load the operation
-// TwoPhaseCommit, so such rules are in a list of their own, which they ignore.
+// rules has no node. Kafka 3.9 cannot load the operation
+// TwoPhaseCommit, so such rules are in a list of their own, which it ignores.
 func EncodeACLs(entries []ACLEntry) []byte {
 	var known, newer []ACLEntry
 	for _, e := range entries {

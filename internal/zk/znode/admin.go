@@ -12,8 +12,8 @@ const (
 	ReassignPartitions = "/admin/reassign_partitions"
 	// PreferredElection is created by tools and deleted by the controller.
 	PreferredElection = "/admin/preferred_replica_election"
-	// PreferredElectionHyphenated is how many descriptions of Kafka spell PreferredElection. Kafka and
-	// releases up to 0.8.0 ignore it.
+	// PreferredElectionHyphenated is how many descriptions of Kafka spell PreferredElection. Kafka
+	// ignores it.
 	PreferredElectionHyphenated = "/admin/preferred-replica-election"
 )
 

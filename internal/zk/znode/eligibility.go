@@ -4,7 +4,7 @@ package znode
 const EligibilityPath = "/barnabas_eligibility"
 
 // Eligibility is the latest unbroken run of controller epochs whose controllers maintained eligible
-// leader replicas. An election extends it in its own transaction. Kafka and older releases do not, which
+// leader replicas. An election extends it in its own transaction. Kafka does not, which
 // voids every PartitionState.Eligible, even in the states that they leave alone.
 type Eligibility struct {
 	FirstEpoch, LastEpoch int32

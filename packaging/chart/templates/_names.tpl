@@ -1,6 +1,6 @@
 {{- /*
 "helm upgrade --reuse-values" replaces this chart's defaults with those of the installed one. So every
-value that is newer than release 0.4.0 may be missing, and is read as (.Values.parent).child.
+value that an installed release lacks may be missing, and is read as (.Values.parent).child.
 */}}
 
 {{- /* The name of the StatefulSet, and the beginning of all other names. */}}

@@ -120,47 +120,43 @@ func TestBackupsAndLinksCarryNamesWithASlash(t *testing.T) {
 }
 
 //tier:release it starts Kafka, and the authorizer's own tests cover the check for support
-func TestOtherBrokersRunBesideNamesWithASlash(t *testing.T) {
+func TestKafkaRunsBesideNamesWithASlash(t *testing.T) {
 	_, restore := backUpSlashACLs(t)
-	for name, add := range map[string]func(*fixture.Cluster) *fixture.Node{
-		"Kafka": func(c *fixture.Cluster) *fixture.Node { return c.AddKafka(2, "3.9.1", fixture.With(enforcing...)) },
-		"older": func(c *fixture.Cluster) *fixture.Node { return c.Add(2, fixture.OfRelease(real.Release0_10_1)) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := fixture.StartOn(t, fixture.Standalone, 1, fixture.With(enforcing...))
-			c.BootstrapFrom(c.Node(1))
-			addSlashACLs(c.User)
-			c.Run("acls add --allow-principal User:a --operation Read --topic before")
+	c := fixture.StartOn(t, fixture.Standalone, 1, fixture.With(enforcing...))
+	c.BootstrapFrom(c.Node(1))
+	addSlashACLs(c.User)
+	c.Run("acls add --allow-principal User:a --operation Read --topic before")
 
-			// The command would pick any broker, so the other one's ACLs are read on a connection to it.
-			other := add(c)
-			conn := raw.Dial(t, other.Addr)
-			described := func() string { return toJSON(succeed(t, conn, request(t, kmsg.DescribeACLs, 3, `{`+anyACL+`}`))) }
-			fixture.Contains(t, described(), `"before"`, `"dc-1⫽pending"`, `"dc-1⫽"`, "User:b")
+	// The command would pick any broker, so the other one's ACLs are read on a connection to it.
+	other := c.AddKafka(2, "3.9.1", fixture.With(enforcing...))
+	conn := raw.Dial(t, other.Addr)
+	described := func() string { return toJSON(succeed(t, conn, request(t, kmsg.DescribeACLs, 3, `{`+anyACL+`}`))) }
+	fixture.Contains(t, described(), `"before"`, `"dc-1⫽pending"`, `"dc-1⫽"`, "User:b")
 
-			c.AwaitLiveBrokers(2)
-			ours := raw.Dial(t, c.Node(1).Addr)
-			create := request(t, kmsg.CreateACLs, 3, `{"Creations":[{`+guestACL+`,"ResourceName":"a/b"}]}`)
-			fixture.Contains(t, toJSON(raw.Do[kmsg.Response](ours, create)), "Upgrade brokers [2] first")
-			c.Fails(restore, "Upgrade brokers [2] first")
-			if plans, _, _ := c.Session().Children(t.Context(), znode.Restores); len(plans) > 0 {
-				t.Errorf("stored restores = %q, want none, since they reserve their topics' names", plans)
-			}
-
-			// These notifications reach it while it runs, and it must go on to the next.
-			succeed(t, ours, request(t, kmsg.DeleteACLs, 3, `{"Filters":[{`+anyACL+`,"Principal":"User:b"}]}`))
-			for _, pattern := range []string{"literal", "prefixed"} {
-				c.Run("acls add --allow-principal User:a --operation Read --resource-pattern-type " + pattern + " --topic " + pattern)
-			}
-			real.Until(t, deadline, "the changes on the other broker", func() bool {
-				text := described()
-				return !strings.Contains(text, "User:b") && strings.Contains(text, `"literal"`) && strings.Contains(text, `"prefixed"`)
-			})
-
-			other.Stop()
-			c.AwaitLiveBrokers(1)
-			succeed(t, ours, create)
-			c.Run(restore)
-		})
+	c.AwaitLiveBrokers(2)
+	ours := raw.Dial(t, c.Node(1).Addr)
+	create := request(t, kmsg.CreateACLs, 3, `{"Creations":[{`+guestACL+`,"ResourceName":"a/b"}]}`)
+	fixture.Contains(t, toJSON(raw.Do[kmsg.Response](ours, create)), "Migrate brokers [2] first")
+	c.Fails(restore, "Migrate brokers [2] first")
+	if plans, _, _ := c.Session().Children(t.Context(), znode.Restores); len(plans) > 0 {
+		t.Errorf("stored restores = %q, want none, since they reserve their topics' names", plans)
 	}
+
+	// These notifications reach it while it runs, and it must go on to the next.
+	succeed(t, ours, request(t, kmsg.DeleteACLs, 3, `{"Filters":[{`+anyACL+`,"Principal":"User:b"}]}`))
+	for _, pattern := range []string{"literal", "prefixed"} {
+		c.Run("acls add --allow-principal User:a --operation Read --resource-pattern-type " + pattern + " --topic " + pattern)
+	}
+	real.Until(t, deadline, "the changes on the other broker", func() bool {
+		text := described()
+		return !strings.Contains(text, "User:b") && strings.Contains(text, `"literal"`) && strings.Contains(text, `"prefixed"`)
+	})
+
+	c.Run("acls add --deny-principal Group:temps --operation Read --topic pay")
+	c.Await("status --output json", "broker 2 ignores the ACLs that deny something to a Group: principal, because it runs Kafka")
+
+	other.Stop()
+	c.AwaitLiveBrokers(1)
+	succeed(t, ours, create)
+	c.Run(restore)
 }

@@ -154,7 +154,7 @@ func TestEveryAdministrativeChangeIsAuditedWithoutSecrets(t *testing.T) {
 
 	// A broker's client id does not hide a deletion.
 	stop := kmsg.NewPtrStopReplicaRequest()
-	stop.ControllerEpoch = 1
+	stop.IsKRaftController = true // kmsg swaps two fields of version 4, so this is the epoch 1
 	stop.Topics = []kmsg.StopReplicaRequestTopic{{
 		Topic: "before", PartitionStates: []kmsg.StopReplicaRequestTopicPartitionState{{LeaderEpoch: -2, Delete: true}},
 	}}

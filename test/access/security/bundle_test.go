@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/real"
 )
 
 // readBundle returns the files of an archive without their top directory, and profiles decompressed.
@@ -87,14 +86,12 @@ func TestADebugBundleHasNoSecretOrRecord(t *testing.T) {
 
 func TestADebugBundleNamesTheNodesThatItLacks(t *testing.T) {
 	t.Parallel()
-	c := fixture.New(t, 3)
-	_, c.Node(2).Binary = real.ReleaseAt(t, real.Release0_4)
-	c.Start(c.Nodes...)
+	c := fixture.Start(t, 3)
 	c.Node(3).Stop()
 	path := filepath.Join(t.TempDir(), "bundle.tar.gz")
 	out := c.At(c.Node(1).Addr).Run("debug-bundle --profile-seconds 0 --file " + path)
-	fixture.Contains(t, out, "It lacks node 2: its release is older", "It lacks node 3")
+	fixture.Contains(t, out, "It lacks node 3")
 	files := readBundle(t, path)
-	fixture.Contains(t, files["manifest.json"], `"missing_nodes": { "2": "its release is older than 0.5.0", "3":`)
+	fixture.Contains(t, files["manifest.json"], `"missing_nodes": { "3":`)
 	fixture.Contains(t, files["node-1/properties.txt"], "process.roles")
 }

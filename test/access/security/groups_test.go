@@ -227,17 +227,15 @@ func TestALoginWithOtherGroupsReachesEveryDecision(t *testing.T) {
 	b.AwaitGone("status --output json", "group-deny-ignored")
 }
 
-//problem:causes group-deny-ignored needs an authorizer and a broker of an earlier release
-func TestStatusNamesAnOlderBrokerThatIgnoresAGroupsDeny(t *testing.T) {
+//problem:causes group-deny-ignored needs an authorizer
+func TestStatusNamesABrokerThatIgnoresAGroupsDeny(t *testing.T) {
 	t.Parallel()
-	c := fixture.StartOn(t, fixture.Standalone, 1, fixture.OfRelease(real.Release0_10),
-		fixture.With("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"))
-	c.Add(2, func(_ testing.TB, n *fixture.Node) { n.Binary = "" }) // this release, under the older controller
+	c := fixture.Single(t, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")
 	c.Run("acls add --allow-principal Group:pay --operation Read --topic pay")
 	fixture.Lacks(t, c.Output("status --output json"), "group-deny-ignored")
 
 	c.Run("acls add --deny-principal Group:temps --operation Read --topic pay")
-	c.Await("status --output json", "broker 1 ignores the ACLs", "a release before 0.11.0", "broker 2 ignores the ACLs")
+	c.Await("status --output json", "group-deny-ignored", "broker 1 ignores the ACLs")
 }
 
 func TestTheListOfClientsStopsTakingAFormerMemberForABroker(t *testing.T) {

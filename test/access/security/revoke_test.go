@@ -221,9 +221,10 @@ func TestARevocationNamesAStoppedBrokerButNoDecommissionedOne(t *testing.T) {
 	}
 }
 
-func TestAnEarlierReleaseDeletesAUserWithAWarning(t *testing.T) {
+//tier:release starts Kafka for the text of a warning
+func TestKafkaDeletesAUserWithAWarning(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_5))
+	c := fixture.SharedKafka(t, "3.9.1")
 	c.Run("users create app")
 	c.Fails("users set-password app --revoke", "Nothing was changed")
 	c.Run("users delete app --dry-run")
@@ -231,9 +232,9 @@ func TestAnEarlierReleaseDeletesAUserWithAWarning(t *testing.T) {
 	if status != 0 {
 		t.Errorf("exit status %d", status)
 	}
-	fixture.Contains(t, output, "Deleted user app", "Warning: broker 1 is Kafka or a release before 0.6.0")
+	fixture.Contains(t, output, "Deleted user app", "is Kafka, so the open connections of app remain")
 
 	c.Run("users create app")
 	pruned := c.Output("apply --prune " + fixture.PropertiesFile(t, "users: [{name: app, mechanisms: []}]"))
-	fixture.Contains(t, pruned, "1 change made.", "Warning: broker 1 is Kafka or a release before 0.6.0")
+	fixture.Contains(t, pruned, "1 change made.", "is Kafka, so the open connections of app remain")
 }

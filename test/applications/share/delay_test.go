@@ -161,38 +161,33 @@ func TestARestoreAndAFailoverKeepTheDelay(t *testing.T) {
 	}
 }
 
-//problem:causes share-delay-unsupported it needs a broker of an earlier release
+//problem:causes share-delay-unsupported it needs a Kafka broker
+//tier:release starts Kafka
 func TestADelayNeedsEveryLiveBroker(t *testing.T) {
 	t.Parallel()
-	_, earlier := real.ReleaseAt(t, real.Release0_10_1)
-	c := fixture.Start(t, 3, fixture.With(quickLocks...))
-	third, u := c.Node(3), c.Via(c.Node(1))
-
-	third.Stop()
-	u.AwaitLiveBrokers(2)
+	c := fixture.Single(t, quickLocks...)
+	u := c.Via(c.Node(1))
 	u.Await("configs alter --group workers --add-config "+delayKey+"=60000", "Completed")
 
-	third.Binary = earlier
-	c.Start(third)
+	c.AddKafka(3, "3.9.1")
 	u.Await("status --output json", "share-delay-unsupported", "brokers [3] ignore the delay of share group workers")
 
 	// A command may ask any broker.
-	alterAt := func(broker int, entry kmsg.IncrementalAlterConfigsRequestResourceConfig) string {
+	alter := func(entry kmsg.IncrementalAlterConfigsRequestResourceConfig) string {
 		request := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{entry},
 		}}}
-		result := must(request.RequestWith(u.Context(), u.Client().Broker(broker)))(t).Resources[0]
+		result := must(request.RequestWith(u.Context(), u.Client().Broker(1)))(t).Resources[0]
 		if result.ErrorCode == 0 {
 			return "ok"
 		}
 		return *result.ErrorMessage
 	}
 	type entry = kmsg.IncrementalAlterConfigsRequestResourceConfig
-	fixture.Contains(t, alterAt(1, entry{Name: delayKey, Value: new("70000")}), "Brokers [3] would deliver the records at once")
-	expect(t, alterAt(1, entry{Name: "share.delivery.count.limit", Value: new("3")}), "ok")
+	fixture.Contains(t, alter(entry{Name: delayKey, Value: new("70000")}), "Brokers [3] would not apply it")
+	expect(t, alter(entry{Name: "share.delivery.count.limit", Value: new("3")}), "ok")
 
-	// This is how the manual removes a delay that was forgotten before a rollback.
-	expect(t, alterAt(3, entry{Name: delayKey, Op: kmsg.IncrementalAlterConfigOpDelete}), "ok")
+	expect(t, alter(entry{Name: delayKey, Op: kmsg.IncrementalAlterConfigOpDelete}), "ok")
 	u.AwaitGone("status", "ignore the delay")
 }

@@ -140,7 +140,7 @@ func TestAJoinOfUnequalTopicsGoesOnAfterAnImport(t *testing.T) {
 	c.check()
 }
 
-func TestAGroupThatAnEarlierReleaseImportedSurvivesUpgradeAndRollback(t *testing.T) {
+func TestAGroupThatAnEarlierReleaseImportedSurvivesTheUpgrade(t *testing.T) {
 	n := onKafka(t)
 	c := newCounter(t, fixture.UserOf(t, n.Addr), 1)
 	c.User.Run("configs alter --group counter --add-config streams.num.standby.replicas=1")
@@ -154,16 +154,12 @@ func TestAGroupThatAnEarlierReleaseImportedSurvivesUpgradeAndRollback(t *testing
 	real.StartNodes(t, n)
 	app = c.start("a", "classic", shortSession...)
 	c.check()
-	restartAs := func(binary string) {
-		n.Stop()
-		n.Binary = binary
-		real.StartNodes(t, n)
-	}
-	for _, binary := range []string{"", released, ""} {
-		restartAs(binary)
-		c.check()
-		fixture.Contains(t, c.User.Run("groups --list"), "counter Classic consumer")
-	}
+
+	n.Stop()
+	n.Binary = ""
+	real.StartNodes(t, n)
+	c.check()
+	fixture.Contains(t, c.User.Run("groups --list"), "counter Classic consumer")
 	app.Stop()
 	c.Await("consumer-groups --list --state", "counter Empty")
 	c.runAs("streams")

@@ -154,19 +154,17 @@ func TestMirrorAndBackupCarryTheOffsetsOfAStreamsGroup(t *testing.T) {
 	fixture.Contains(t, restored.Run("streams-groups --describe --group app"), "app in 0 2")
 }
 
-//tier:release upgrades from 0.4.0
+//tier:release starts Kafka
 func TestNoMemberJoinsUntilEveryBrokerServesStreamsGroups(t *testing.T) {
 	t.Parallel()
 	first := real.Barnabas(t, 1, "offsets.topic.num.partitions=1")
 	raw.Coordinated(t, first.Addr, "app")
-	_, released := real.ReleaseAt(t, real.Release0_4)
-	second := real.BarnabasFrom(t, released, 2, "zookeeper.connect="+first.Keeper, "group.coordinator.rebalance.protocols=classic,streams")
+	kafka := real.Kafka(t, "3.9.1", 2, first.Keeper)
 	await := func(code wire.Code) {
 		t.Helper()
 		real.Until(t, patience, code.String(), func() bool { return wire.Code(join(t, first.Addr).ErrorCode) == code })
 	}
 	await(wire.UnsupportedVersion)
-	second.Stop()
-	second.RestartAs(t, real.Binary(t))
+	kafka.Stop()
 	await(wire.None)
 }

@@ -22,7 +22,7 @@ import (
 // record in each partition. An operation is one transaction of each producer, so one producer gives the
 // latency, and many give the throughput. The "plain" rows write single records to another topic.
 func BenchmarkTransactions(b *testing.B) {
-	lastRelease := fixture.OfRelease(real.Release0_5)
+	lastRelease := fixture.OfRelease(real.PreviousRelease)
 	off := fixture.With("log.flush.transactions=false")
 	for _, system := range []struct {
 		name   string
@@ -30,10 +30,10 @@ func BenchmarkTransactions(b *testing.B) {
 		warmUp time.Duration
 	}{
 		{"kafka-4.4", threeKafkaNodes, 30 * time.Second}, // it does not fsync, so a slow fsync would change nothing
-		{"0.5.0", threeNodesWith(lastRelease), time.Second},
+		{"previous", threeNodesWith(lastRelease), time.Second},
 		{"tree-off", threeNodesWith(off), time.Second},
 		{"tree", threeNodesWith(), time.Second},
-		{"0.5.0+2ms", threeNodesWith(lastRelease, slowFsyncs(2*time.Millisecond)), time.Second},
+		{"previous+2ms", threeNodesWith(lastRelease, slowFsyncs(2*time.Millisecond)), time.Second},
 		{"tree+0ms", threeNodesWith(slowFsyncs(time.Microsecond)), time.Second}, // shows what strace costs
 		{"tree+2ms", threeNodesWith(slowFsyncs(2 * time.Millisecond)), time.Second},
 	} {

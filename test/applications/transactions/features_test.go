@@ -30,13 +30,13 @@ func transactionVersion(t *testing.T, addr string) int16 {
 }
 
 // On an external ZooKeeper, transactions v2 wait for the operator and for the last
-// older broker. Java and franz-go then use them across brokers.
+// Kafka broker. Java and franz-go then use them across brokers.
 func TestTransactionsV2AreAnOptIn(t *testing.T) {
-	properties := []string{"zookeeper.connect=" + real.ZooKeeper(t),
+	zk := real.ZooKeeper(t)
+	properties := []string{"zookeeper.connect=" + zk,
 		"transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=2", "transaction.state.log.min.isr=1"}
 	one, two := real.Barnabas(t, 1, properties...), real.Barnabas(t, 2, properties...)
-	_, released := real.ReleaseAt(t, real.Release0_2)
-	old := real.BarnabasFrom(t, released, 3, properties...)
+	kafka := real.Kafka(t, "3.9.1", 3, zk, properties...)
 	features := func(args ...string) (string, error) {
 		out, err := exec.Command(real.Binary(t), append([]string{"features", "--bootstrap-server", one.Addr}, args...)...).CombinedOutput()
 		return string(out), err
@@ -48,14 +48,14 @@ func TestTransactionsV2AreAnOptIn(t *testing.T) {
 		})
 	}
 	upgrade := []string{"upgrade", "--feature", "transaction.version=2"}
-	real.Until(t, time.Minute, "a rejection that names the older broker", func() bool {
+	real.Until(t, time.Minute, "a rejection that names Kafka", func() bool {
 		out, err := features(append(upgrade, "--dry-run")...)
-		return err != nil && strings.Contains(out, "an older Barnabas")
+		return err != nil && strings.Contains(out, "A live broker is Kafka")
 	})
 	if out, err := features("upgrade", "--feature", "group.version=1"); err == nil || !strings.Contains(out, "group.coordinator.rebalance.protocols") {
 		t.Errorf("upgrade of group.version: %v\n%s", err, out)
 	}
-	old.Stop()
+	kafka.Stop()
 	everywhere(0)
 	real.Until(t, time.Minute, "the upgrade", func() bool { _, err := features(upgrade...); return err == nil })
 	everywhere(2)
@@ -111,9 +111,9 @@ func TestTransactionsV2AreAnOptIn(t *testing.T) {
 		t.Errorf("forbidden change of the replication factor: %v", wire.Code(got.ErrorCode))
 	}
 
-	old.Restart(t)
+	kafka.Restart(t)
 	everywhere(0)
-	old.Stop()
+	kafka.Stop()
 	everywhere(2)
 	if out, err := features("disable", "--feature", "transaction.version"); err != nil || out != "transaction.version was disabled.\n" {
 		t.Errorf(`features disable = %v, %q; want "transaction.version was disabled."`, err, out)

@@ -58,21 +58,17 @@ func TestBrokerWhoseAddressLedToAnotherRejoins(t *testing.T) {
 		restart func(testing.TB)
 	}
 	type starter func(t *testing.T, id int, zk string, properties ...string) broker
-	barnabas := func(binary func(testing.TB) string) starter {
-		return func(t *testing.T, id int, zk string, properties ...string) broker {
-			b := real.BarnabasFrom(t, binary(t), id, append(properties, "zookeeper.connect="+zk)...)
-			return broker{b.Addr, func() { b.Stop() }, b.Launch}
-		}
+	current := func(t *testing.T, id int, zk string, properties ...string) broker {
+		b := real.Barnabas(t, id, append(properties, "zookeeper.connect="+zk)...)
+		return broker{b.Addr, func() { b.Stop() }, b.Launch}
 	}
 	kafka := func(t *testing.T, id int, zk string, properties ...string) broker {
 		b := real.Kafka(t, "3.9.1", id, zk, properties...)
 		return broker{b.Addr, func() { b.Stop() }, b.Launch}
 	}
-	current := barnabas(real.Binary)
-	released := barnabas(func(t testing.TB) string { _, binary := real.Release(t); return binary })
 	cases := map[string][2]starter{"Barnabas": {nil, current}} // the controller, and the others
 	if load.EveryVariant() {
-		cases["first release"], cases["Kafka"] = [2]starter{nil, released}, [2]starter{nil, kafka}
+		cases["Kafka"] = [2]starter{nil, kafka}
 		cases["Kafka controller"] = [2]starter{kafka, current}
 	}
 	for title, start := range cases {

@@ -40,8 +40,8 @@ func TestProbesAreExemptFromQuotas(t *testing.T) {
 	}
 }
 
-//tier:release starts Kafka and 0.1.0
-func TestDetectionIsOffBesideOtherBrokers(t *testing.T) {
+//tier:release starts Kafka
+func TestDetectionIsOffBesideKafka(t *testing.T) {
 	metrics := "127.0.0.1:" + real.FreePort(t)
 	first := real.Barnabas(t, 1, "http.listen="+metrics)
 	connect := "zookeeper.connect=" + first.Keeper
@@ -50,24 +50,15 @@ func TestDetectionIsOffBesideOtherBrokers(t *testing.T) {
 	check(t, err)
 	check(t, zk.Start(context.Background()))
 	defer zk.Close()
-	for name, start := range map[string]func(*testing.T) *real.Process{
-		"Kafka": func(t *testing.T) *real.Process { return real.Kafka(t, "3.9.1", 3, first.Keeper).Process },
-		"first release": func(t *testing.T) *real.Process {
-			_, binary := real.Release(t)
-			return real.BarnabasFrom(t, binary, 3, connect).Process
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			awaitDetection(t, metrics, "1")
-			other := start(t)
-			awaitDetection(t, metrics, "0")
-			if _, exists, err := zk.Exists(t.Context(), znode.HealthPath(3)); exists || err != nil {
-				t.Errorf("health report of broker 3 exists = %t, %v; want false", exists, err)
-			}
-			other.Stop()
-			awaitDetection(t, metrics, "1")
-		})
+
+	awaitDetection(t, metrics, "1")
+	kafka := real.Kafka(t, "3.9.1", 3, first.Keeper)
+	awaitDetection(t, metrics, "0")
+	if _, exists, err := zk.Exists(t.Context(), znode.HealthPath(3)); exists || err != nil {
+		t.Errorf("health report of broker 3 exists = %t, %v; want false", exists, err)
 	}
+	kafka.Stop()
+	awaitDetection(t, metrics, "1")
 }
 
 func awaitDetection(t *testing.T, metrics, active string) {

@@ -74,12 +74,11 @@ func TestEligibilityEnds(t *testing.T) {
 			_, err := c.Session().SetACL(c.T().Context(), znode.EligibilityPath, readOnly, zookeeper.AnyVersion)
 			fixture.Check(c.T(), err)
 		},
-		"when an older release controls": func(c *fixture.Cluster) {
+		"when Kafka controls": func(c *fixture.Cluster) {
 			stop(c, 1)
-			_, released := real.Release(c.T())
-			older := real.BarnabasFrom(c.T(), released, 4, "zookeeper.connect="+c.ZooKeeper)
-			real.Until(c.T(), time.Minute, "the older release is the controller", func() bool { return controllerOf(c) == 4 })
-			older.Stop()
+			kafka := real.Kafka(c.T(), "3.9.1", 4, c.ZooKeeper)
+			real.Until(c.T(), time.Minute, "Kafka is the controller", func() bool { return controllerOf(c) == 4 })
+			kafka.Stop()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

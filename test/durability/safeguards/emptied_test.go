@@ -11,10 +11,13 @@ import (
 )
 
 // reuseExpiredOffsets lets broker 2 expire six records and stop. Broker 3, which has only the first, is elected
-// uncleanly and writes others at those offsets. Broker 2 returns as this build, and then leads.
+// uncleanly and writes others at those offsets. Broker 2 returns, and then leads. The options apply
+// until broker 2 stops, after which every broker starts as this build.
 func reuseExpiredOffsets(t *testing.T, options ...fixture.Option) (c *fixture.Cluster, written []string) {
-	c = startCluster(t, 1)
-	emptied, behind := c.Add(2, options...), c.Add(3)
+	c = fixture.StartOn(t, fixture.Embedded, 1, append(options, fixture.With(quick...))...)
+	c.BootstrapFrom(c.Node(1))
+	c.User = c.Using(quickRetries...)
+	emptied, behind := c.Add(2), c.Add(3)
 	c.CreateTopicOn("orders", []int32{2, 3}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
 	c.Produce("orders", "first=1")
 	behind.Stop()
@@ -26,7 +29,9 @@ func reuseExpiredOffsets(t *testing.T, options ...fixture.Option) (c *fixture.Cl
 	emptied.Stop()
 	setConfig(c, "orders", "retention.ms", "-1")
 
-	behind.Restart(t)
+	c.Node(1).Stop()
+	c.Node(1).RestartAs(t, "")
+	behind.RestartAs(t, "")
 	c.AwaitISR("orders", 3, 1)
 	for i := range 8 {
 		c.Produce("orders", fmt.Sprint("new=", i))

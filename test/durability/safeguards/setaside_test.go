@@ -105,7 +105,7 @@ func TestOtherBrokersStartBesideSetAsideFiles(t *testing.T) {
 		running.Stop()
 		c.AwaitISR("orders", 3, 1)
 		if version == "previous release" {
-			_, release := real.Release(t)
+			_, release := real.ReleaseAt(t, real.PreviousRelease)
 			b.RestartAs(t, release)
 			running = b.Process
 		} else {

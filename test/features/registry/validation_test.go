@@ -288,24 +288,25 @@ func TestALinkAndARestoreCarryValidationOrSayWhatIsMissing(t *testing.T) {
 	target.Succeeds("clients --failing", "waiting", "could not be validated")
 }
 
-//tier:release builds and starts an earlier release
-func TestABrokerOfTheLastReleaseWithoutValidationIsNamed(t *testing.T) {
+//tier:release starts Kafka
+func TestAKafkaBrokerWithoutValidationIsNamed(t *testing.T) {
 	t.Parallel()
-	_, older := real.ReleaseAt(t, real.Release0_11)
-	c := fixture.Start(t, 3)
-	c.Run(enableValidation)
-	c.Run("topics create orders -c " + validatesValues)
+	c := fixture.StartOn(t, fixture.Standalone, 1, fixture.With("schema.validation.enable=true"))
+	third := c.Add(3)
+	c.BootstrapFrom(c.Node(1))
+	c.AwaitLiveBrokers(2)
+	c.Run("topics create orders --replica-assignment 1 -c " + validatesValues)
 	c.Run("topics create alone --replica-assignment 3 -c " + validatesValues)
 
-	c.Node(3).Stop()
-	c.Node(3).RestartAs(t, older)
-	c.Await("status", "schema-validation-off", "brokers [3] run Kafka or a release before 0.12.0")
+	third.Stop()
+	c.AddKafka(3, "3.9.1", fixture.InDir(third.Dir))
+	c.Await("status", "schema-validation-off", "brokers [3] run Kafka")
 	c.Await("status", "topic alone asks for schema validation")
 	c.Via(c.Node(1)).Fails("configs set --topic orders schema.validation.level=payload", "Brokers [3] would store any record")
 	c.Via(c.Node(1)).Run("configs set --topic orders confluent.value.schema.validation=false")
 
 	for _, topic := range []string{"orders", "alone"} {
-		c.Via(c.Node(3)).Run("configs alter --topic " + topic + " --delete-config confluent.value.schema.validation")
+		c.Via(c.Node(1)).Run("configs alter --topic " + topic + " --delete-config confluent.value.schema.validation")
 	}
 	c.AwaitGone("status", "schema-validation-off")
 }

@@ -16,10 +16,14 @@ import (
 // No broker has this problem in its metrics, and status fails for a principal that may not describe the cluster.
 //
 //problem:causes check-denied the table of cases needs status
+//tier:release starts Kafka
 func TestADeniedCheckShowsInTheUIAndClears(t *testing.T) {
 	t.Parallel()
 	address := "127.0.0.1:" + real.FreePort(t)
-	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_4), withLogin(address, "viewer"), fixture.With(roomyDisk))
+	c := fixture.NewOn(t, fixture.Apache, 0)
+	c.AddKafka(1, "3.9.1", withLogin(address, "viewer"), func(_ testing.TB, n *fixture.Node) {
+		n.Properties = append(n.Properties, "listeners=PLAINTEXT://"+n.Addr+",SASL_PLAINTEXT://"+address) // without a controller's
+	})
 	admin := c.User
 	c.User = c.At(address).As(loginOf("viewer"))
 	o := watch(t, c)

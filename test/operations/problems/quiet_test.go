@@ -38,13 +38,7 @@ func TestUncommittedRecordsOfAnOldLeaderAreKeptButNoProblem(t *testing.T) {
 		t.Fatalf("set aside: %q, %v", files, err)
 	}
 
-	// 0.5.0 ignores the marker, so it reports the file. It must leave both for the next upgrade.
 	leader.Stop()
-	fixture.OfRelease(real.Release0_5)(t, leader)
-	c.Launch(leader)
-	fixture.Contains(t, c.Run("status --wait"), "set-aside-files")
-	leader.Stop()
-	leader.Binary = ""
 	c.Launch(leader)
 	fixture.Lacks(t, c.Run("status --wait"), "set-aside-files")
 	_, err = os.Stat(files[0])

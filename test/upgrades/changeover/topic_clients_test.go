@@ -6,21 +6,19 @@ import (
 	"testing"
 
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-//tier:release starts Kafka and an earlier release for one command
+//tier:release starts Kafka for one command
 func TestTopicsOnBrokersThatDoNotWatchThemAreUnknown(t *testing.T) {
 	t.Parallel()
 	offsets := fixture.With("offsets.topic.num.partitions=4", "offsets.topic.replication.factor=1", "group.initial.rebalance.delay.ms=0")
 	c := fixture.StartOn(t, fixture.Standalone, 1, offsets)
-	c.Add(2, fixture.OfRelease(real.Release0_11))
 	c.AddKafka(3, "3.9.1", offsets)
 	off := c.Add(4, fixture.With("clients.topics.max.entries=0"))
-	c.AwaitLiveBrokers(4)
-	for topic, replicas := range map[string][]int32{"new": {1}, "older": {1, 2}, "kafka": {3}, "off": {4}} {
+	c.AwaitLiveBrokers(3)
+	for topic, replicas := range map[string][]int32{"new": {1}, "mixed": {1, 3}, "kafka": {3}, "off": {4}} {
 		c.CreateTopicOn(topic, replicas)
 	}
 
@@ -32,15 +30,15 @@ func TestTopicsOnBrokersThatDoNotWatchThemAreUnknown(t *testing.T) {
 		c.Await("groups describe --members --group "+group, "kgo-")
 	}
 
-	c.Send(c.Client(kgo.ClientID("shop")), "older", 0, "a")
-	c.Succeeds("clients --topic older", "shop", "broker 2 did not respond", "an earlier release")
+	c.Send(c.Client(kgo.ClientID("shop")), "mixed", 0, "a")
+	c.Succeeds("clients --topic mixed", "shop", "broker 3 did not respond")
 	c.Fails("clients --topic kafka", "broker 3", "Apache Kafka")
 	c.Fails("clients --topic off", "clients.topics.max.entries is 0")
 
-	output := c.Await("clients --unused-topics 2s", "new   unused", "Unknown for older: broker 2", "Unknown for kafka: broker 3",
+	output := c.Await("clients --unused-topics 2s", "new   unused", "Unknown for kafka, mixed: broker 3",
 		"Unknown for off: broker 4: its clients.topics.max.entries is 0")
 	fixture.Lacks(t, output, "paused")
 
 	c.Kill(off)
-	c.Await("clients --unused-topics 2s", "Unknown for kafka, new, off", "broker 4: it is down", "some groups have no coordinator")
+	c.Await("clients --unused-topics 2s", "Unknown for kafka, mixed, new, off", "broker 4: it is down", "some groups have no coordinator")
 }

@@ -1,4 +1,4 @@
-// Package compat tests this tree against each release, built from git history
-// (see real.ReleaseAt): its data opens whole, its interfaces keep working, and a cluster
-// can be upgraded from it under load.
+// Package compat tests this tree against the releases, built from git history (see real.ReleaseAt).
+// The data of each opens whole. The interfaces of the previous one keep working, apart from the
+// deliberate breaks in breaks_test.go, and a cluster can be upgraded from it under load, and go back.
 package compat

@@ -61,7 +61,7 @@ func aReleasedInitClusterOpensWhole(t *testing.T, r release) {
 	// This tree's init renews the certificates with the release's CAs.
 	real.Run(t, 2*time.Minute, exec.Command(real.Binary(t), "init", "--out", c.Out, "--renew"))
 	c.Copy("*.pem", node)
-	for _, binary := range []string{real.Binary(t), r.binary} { // upgrade, rollback
+	for _, binary := range r.restarts(t) {
 		c.Roll(binary)
 		c.Await("streams-groups --list --state", "app Stable")
 		fixture.Equal(t, strings.Fields(atHome(binary, members)), strings.Fields(described)...)

@@ -32,8 +32,7 @@ func releasedRemovalsAndRevocationsStillApply(t *testing.T, r release) {
 	u.Await("topics describe --topic moved", "Replicas: 1,2 Isr")
 	u.Run("users set-password app --revoke --password-file " + fixture.PropertiesFile(t, "the-next-password"))
 
-	absent.Binary = ""
-	c.Start(absent)
+	upgradeByAFullStop(c.Cluster, c.Node(1), c.Node(2))
 	real.Until(t, time.Minute, "the removed replica's deletion", func() bool {
 		_, err := os.Stat(filepath.Join(absent.Dir, "moved-0"))
 		return os.IsNotExist(err)

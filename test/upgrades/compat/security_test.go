@@ -50,7 +50,7 @@ func releasedACLsUsersAndTokensStayInForce(t *testing.T, r release) {
 
 	const list = "acls {broker} --list"
 	acls := run(t, r.binary, b, list)
-	for step, binary := range []string{real.Binary(t), r.binary, real.Binary(t)} { // upgrade, rollback, upgrade
+	for step, binary := range r.restarts(t) {
 		b.Kill()
 		b.RestartAs(t, binary)
 		if got := run(t, binary, b, list); got != acls {

@@ -22,7 +22,9 @@ import (
 func TestReleasedSegmentListsStillRevealALostSegment(t *testing.T) {
 	eachSince(t, real.Release0_3, func(t *testing.T, r release) {
 		t.Run("upgrade", func(t *testing.T) { loseSegment(t, r.binary, r.binary, real.Binary(t)) })
-		t.Run("rollback", func(t *testing.T) { loseSegment(t, real.Binary(t), r.binary, r.binary) })
+		if r.commit == real.PreviousRelease {
+			t.Run("rollback", func(t *testing.T) { loseSegment(t, real.Binary(t), r.binary, r.binary) })
+		}
 	})
 }
 

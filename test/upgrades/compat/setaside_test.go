@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The first release writes no set-aside files; test/durability/safeguards starts it beside them.
+// The first release writes no set-aside files.
 func TestReleasedSetAsideFilesCanBeRestored(t *testing.T) {
 	eachSince(t, real.Release0_2, releasedSetAsideFilesCanBeRestored)
 }
@@ -55,6 +55,10 @@ func releasedSetAsideFilesCanBeRestored(t *testing.T, r release) {
 
 	ahead.Stop()
 	until(3, 1)
+	behind.Stop()
+	controller.Stop()
+	controller.RestartAs(t, real.Binary(t))
+	behind.RestartAs(t, real.Binary(t))
 	ahead.RestartAs(t, real.Binary(t))
 	until(3, 2)
 	if got := run(t, real.Binary(t), controller, dump); got != dumped {

@@ -24,7 +24,7 @@ func TestReleasedShareGroupsKeepTheirState(t *testing.T) {
 			return strings.Contains(run(t, r.binary, b, group+"--describe"), "  share.auto.offset.reset=earliest ")
 		}
 		real.Until(t, time.Minute, "the group's config", configured)
-		for round, binary := range []string{r.binary, real.Binary(t), r.binary, real.Binary(t)} {
+		for round, binary := range append([]string{r.binary}, r.restarts(t)...) {
 			client, want := connect(t, b.Addr, kgo.DefaultProduceTopic("jobs")), ""
 			for i := range 3 {
 				job := fmt.Sprintf("job %d.%d", round, i)

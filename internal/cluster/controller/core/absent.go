@@ -9,7 +9,7 @@ import (
 // This file maintains znode.PartitionState.Absent (invariant 13). A replica fetches only from a
 // leader that a controller has named to it, so the mark leaves ZooKeeper before that request is sent.
 //
-// Kafka and older releases would send the request and might leave the mark. So each controller
+// Kafka would send the request and might leave the mark. So each controller
 // writes the marked states again when its term begins, and a mark that has skipped a term is void.
 
 // firstState returns the state of a new partition, which the first of its live replicas leads.

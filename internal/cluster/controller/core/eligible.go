@@ -25,7 +25,7 @@ func (m *Machine) eligible(p *partition) []int32 {
 }
 
 // qualified omits the replicas that a reassignment is adding or has removed, whose logs may be new,
-// and those that run Kafka or an older release, which would not report a loss.
+// and those that run Kafka, which would not report a loss.
 func (m *Machine) qualified(p *partition, ids []int32) (kept []int32) {
 	for _, id := range ids {
 		foreign := m.brokers[id] != nil && m.brokers[id].info.MinISR == 0
@@ -124,7 +124,7 @@ func (m *Machine) reviewEligible(parts []*partition) (changed []*partition) {
 			return s, ""
 		}
 		m.info("ending the eligibility of replicas to lead", "partition", p.String(), "eligible", s.Eligible,
-			"reason", "min.insync.replicas has changed, or a replica runs Kafka or an older release")
+			"reason", "min.insync.replicas has changed, or a replica runs Kafka")
 		s.LeaderEpoch++
 		return s, "eligibility has ended"
 	}

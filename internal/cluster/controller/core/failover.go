@@ -24,7 +24,7 @@ func (m *Machine) failover(epoch int32) {
 	m.loadTopics(roots.topics.Children)
 
 	// Correct ZooKeeper before any broker hears of this term. A broker that has restarted as
-	// Kafka or an older release must not be told to lead while replicas are still eligible.
+	// Kafka must not be told to lead while replicas are still eligible.
 	results := m.write(slices.Concat(featureUpdate, roots.notificationDeletes()))
 	m.checkFeature(results)
 	m.reviewEligible(m.eligibleOn(m.brokerIDs()...))

@@ -22,7 +22,7 @@ type reportStatus int8
 const (
 	reportPending     reportStatus = iota
 	reportFailed                   // the replica responded with an error
-	reportUnsupported              // Kafka, or the first release of Barnabas
+	reportUnsupported              // Kafka
 	reportReceived
 )
 
@@ -237,7 +237,7 @@ func (m *Machine) chooseRecovered(p *partition) (leader int32, why string) {
 	foreign := m.withStatus(p, reportUnsupported)
 	switch r := m.reportOf(p, last); {
 	case len(foreign) > 0 && r.Lost:
-		return znode.NoLeader, fmt.Sprintf("replica %d, the last one in sync, has lost records, and replicas %v run Kafka or an older Barnabas, which cannot report their logs", last, foreign)
+		return znode.NoLeader, fmt.Sprintf("replica %d, the last one in sync, has lost records, and replicas %v run Kafka, which cannot report their logs", last, foreign)
 	case len(foreign) > 0 && (r.status == reportReceived || r.status == reportUnsupported):
 		return last, "last in-sync replica; logs cannot be compared in a mixed cluster"
 	}

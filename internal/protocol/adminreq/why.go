@@ -1,0 +1,4 @@
+package adminreq
+
+// WhyCommand returns what one broker knows about a topic, as sentences.
+const WhyCommand = "why"
