@@ -101,6 +101,11 @@ func setPasswordAndRevoke(r *request, user users.User, password string) (string,
 	if err != nil {
 		return "", err
 	}
+	if revocation.Obstacle != "" {
+		outcome := withWarnings("Changed the password of "+user.Name+".", []string{users.ConnectionsRemain + " " + revocation.Obstacle})
+		return outcome, users.SetPassword(r.ctx, r.kafka, user, password)
+	}
+
 	client := r.kafka
 	if r.caller().Is(user.Name) { // the revocation closes this request's connections too
 		id, err := newIdentity(r.server.options.asUser(user.Name, password))

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/sys/pacing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -31,6 +32,11 @@ type Revocation struct {
 	user    string
 	brokers []int32
 	able    []int32 // those that have responded, and can revoke
+
+	// Obstacle says why the access cannot be revoked, and what to do about that. It is "" if it can.
+	Obstacle string
+	// isOfBrokers means that brokers log in to each other as the user.
+	isOfBrokers bool
 }
 
 // Revoked says where a user's access has ended, by broker id.
@@ -61,22 +67,27 @@ func (r Revoked) Warnings(user string) (warnings []string) {
 	return warnings
 }
 
-// PlanRevocation rejects a user that brokers log in with, and a cluster in which no broker can revoke.
+// PlanRevocation is for a change of the password, which may go ahead alone if the result has an Obstacle.
 func PlanRevocation(ctx context.Context, client *kgo.Client, name string) (*Revocation, error) {
-	r, err := PlanRevocationIfSupported(ctx, client, name)
+	r, err := surveyBrokers(ctx, client, name)
 	if err != nil {
 		return nil, err
-	}
-	if len(r.able) == 0 {
-		return nil, reject("Nothing was changed: the brokers are Kafka, which cannot revoke access. " +
-			"Change the password without revoking, and restart them one at a time.")
 	}
 	_, err = awaitController(ctx, client) // for the change of the password, which follows
 	return r, err
 }
 
-// PlanRevocationIfSupported is for the removal of a password, which goes ahead where no broker can revoke.
+// PlanRevocationIfSupported is for the removal of a password, which goes ahead where no broker can
+// revoke. It rejects a user that brokers log in with.
 func PlanRevocationIfSupported(ctx context.Context, client *kgo.Client, name string) (*Revocation, error) {
+	r, err := surveyBrokers(ctx, client, name)
+	if err == nil && r.isOfBrokers {
+		return nil, reject("%s", r.Obstacle)
+	}
+	return r, err
+}
+
+func surveyBrokers(ctx context.Context, client *kgo.Client, name string) (*Revocation, error) {
 	cluster, err := operation.DescribeBrokers(ctx, client)
 	if err != nil {
 		return nil, err
@@ -89,8 +100,10 @@ func PlanRevocationIfSupported(ctx context.Context, client *kgo.Client, name str
 	for _, reply := range r.askAll(ctx, client, surveyGrace) {
 		switch {
 		case reply.InterBroker:
-			return nil, reject("Broker %d logs in to the others as %s, so this would cut them off from each other. "+
+			r.isOfBrokers = true
+			r.Obstacle = fmt.Sprintf("Broker %d logs in to the others as %s, so ending that user's access would cut them off from each other. "+
 				"Give the brokers another user first.", reply.broker, name)
+			return r, nil
 		case reply.err == nil:
 			r.able = append(r.able, reply.broker)
 		case !reply.unsupported():
@@ -100,7 +113,30 @@ func PlanRevocationIfSupported(ctx context.Context, client *kgo.Client, name str
 	if len(failures) == len(r.brokers) {
 		return nil, errors.Join(errors.New("no broker has said whether it can revoke access"), errors.Join(failures...))
 	}
+	if len(r.able) == 0 {
+		r.Obstacle = "The brokers are Kafka, which cannot revoke access. A restart of each closes its connections, " +
+			`and "barnabas delegation-tokens" expires tokens.`
+	}
 	return r, nil
+}
+
+// Tokens returns the ids of the delegation tokens that the revocation deletes, as far as the caller
+// may describe them.
+func (r *Revocation) Tokens(ctx context.Context, client *kgo.Client) (ids []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	tokens, err := operation.Hedge(ctx, func(ctx context.Context) (kadm.DelegationTokens, error) {
+		return kadm.NewClient(client).DescribeDelegationTokens(ctx)
+	})
+
+	user := kadm.Principal{Type: "User", Name: r.user}
+	for _, token := range tokens {
+		if token.Owner == user || token.TokenRequesterPrincipal == user {
+			ids = append(ids, token.TokenID)
+		}
+	}
+	slices.Sort(ids)
+	return ids, err
 }
 
 // Apply stores the revocation, and waits for the brokers. If the user is the caller's own, client

@@ -84,8 +84,11 @@ func TestAUserIsCreatedGrantedMoreAndDeleted(t *testing.T) {
 func TestTheUserOfTheBrokersIsNeverRevoked(t *testing.T) {
 	client := connect(t)
 	create(t, client, Caller{}, NewUser{Name: "broker"})
-	_, err := PlanRevocation(t.Context(), client, "broker")
-	wantRejection(t, err, "cut them off")
+	planned, err := PlanRevocation(t.Context(), client, "broker")
+	check(t, err)
+	if !strings.Contains(planned.Obstacle, "cut them off") {
+		t.Errorf("obstacle = %q, want one that says that it would cut the brokers off", planned.Obstacle)
+	}
 	_, err = PlanDeletion(t.Context(), client, Caller{}, "broker")
 	wantRejection(t, err, "cut them off")
 

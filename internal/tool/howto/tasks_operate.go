@@ -25,7 +25,7 @@ var accessTasks = []Task{{
 }, {
 	Phrase:  "change a password, or revoke a leaked one",
 	Words:   "password rotate revoke leak compromised passwd change-password reset-password credential secret stolen",
-	Command: "barnabas users set-password NAME --revoke -b HOST:PORT",
+	Command: "barnabas users set-password NAME -b HOST:PORT",
 	Page:    "docs/operate/security/users.md#revoke-access", InManual: true,
 }, {
 	Phrase: "take a user's access away",

@@ -26,13 +26,14 @@ func Command() *cli.Command {
 			{Name: "transactional-id", Arg: "id", Text: "A transactional id that the user may use."},
 			{Name: "mechanism", Arg: "name", Values: users.Mechanisms(),
 				Text: "SCRAM-SHA-256 or SCRAM-SHA-512. The default is the one that you log in with, else SCRAM-SHA-512."},
-			{Name: "revoke", Text: "Close the connections that used an earlier password, and delete the user's delegation tokens."},
+			{Name: "no-revoke", Text: "Keep the user's open connections and delegation tokens, as for a planned change."},
+			{Name: "revoke", Text: "Fail if a broker cannot close the user's connections."},
 			{Name: "password-file", Arg: "file", Text: "Read the password from this file, or from standard input for -, in place of generating one."},
 			{Name: "external", Text: "Give the settings the addresses of \"barnabas init --external\", and no schema registry."},
 			{Name: "out", Arg: "directory", Text: "Write the settings to files in this directory in place of printing them."},
 		},
 		Instead: map[string]string{
-			"revoke": `To end a user's connections, use "set-password NAME --revoke" or "delete NAME". ` +
+			"revoke": `To end a user's connections, use "set-password NAME" or "delete NAME". ` +
 				`To take a right away, use "barnabas acls remove".`,
 			"update":     "To add access, use \"grant NAME\". To replace the password, use \"set-password NAME\".",
 			"--password": "Other users of this machine could read it there. Use --password-file FILE, or let the command generate one.",
@@ -75,10 +76,10 @@ var userActions = []cli.Action{
 	},
 	{
 		Word: "set-password", Summary: "Replace a user's password, and print the new settings.",
-		Details:  "Open connections stay, unless you add --revoke.",
+		Details:  "It closes the connections that used an earlier password, and deletes the user's delegation tokens.",
 		Operands: "NAME",
-		Options:  []string{"revoke", "out", "external", "password-file", "dry-run", "yes"},
-		Examples: []string{"barnabas users set-password billing --revoke --profile prod"},
+		Options:  []string{"no-revoke", "revoke", "out", "external", "password-file", "dry-run", "yes"},
+		Examples: []string{"barnabas users set-password billing --profile prod"},
 	},
 	{
 		Word: "delete", Summary: "Delete a user, and close its connections.",
@@ -120,7 +121,8 @@ func runUsers(c *cli.Call) error {
 		a.OnlyWith(action, []string{"create"}, "mechanism"),
 		a.OnlyWith(action, []string{"create", "grant"}, rightOptions...),
 		a.OnlyWith(action, []string{"create", "set-password"}, "password-file", "out", "external"),
-		a.OnlyWith(action, []string{"set-password"}, "revoke"),
+		a.OnlyWith(action, []string{"set-password"}, "revoke", "no-revoke"),
+		a.Exclude("revoke", "no-revoke"),
 		a.OnlyWith(action, []string{"create", "grant", "set-password", "delete"}, "dry-run"),
 	)
 	if err != nil {

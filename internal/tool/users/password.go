@@ -15,24 +15,20 @@ func (u *usersCall) setPassword() error {
 		return err
 	}
 
-	var revocation *users.Revocation
-	consequence := "Clients of " + u.name + " cannot connect again until they have the new password."
-	if u.Args.Has("revoke") {
-		consequence += " Their connections are closed, and their delegation tokens deleted."
-		// The search for the registry waits for a hung broker, as the plan does, so they overlap.
-		// It ends at the latest with its own timeout.
-		go u.registry()
-		revocation, err = users.PlanRevocation(u.Context, u.kafka, u.name)
-		if err != nil {
-			return err
-		}
+	revocation, err := u.planRevocation()
+	if err != nil {
+		return err
 	}
 
 	// The cluster does not record which users are declared. This precedes the question, while the operator can still stop.
 	u.Notef(`If a file of "barnabas apply" declares the password of %s, change the declared secret first, and pass it with --password-file. `+
 		"Otherwise the next apply brings back the old password.", u.name)
 	if u.DryRun() {
-		return u.previewPassword()
+		return u.previewPassword(revocation)
+	}
+	consequence := "Clients of " + u.name + " cannot connect again until they have the new password."
+	if revocation != nil && u.Keyboard != nil {
+		consequence += " This will also " + u.describeRevocation(revocation) + "."
 	}
 	if err := u.Confirm(consequence); err != nil {
 		return err
@@ -59,10 +55,10 @@ func (u *usersCall) setPassword() error {
 	}
 
 	var incomplete error
-	if revocation == nil {
-		u.Notef("%s If the old password has leaked, run this with --revoke.", users.ConnectionsRemain)
-	} else {
+	if revocation != nil {
 		incomplete = u.revoke(revocation, settings)
+	} else if u.Args.Has("no-revoke") {
+		u.Notef("%s", users.ConnectionsRemain)
 	}
 
 	// An unreachable broker has been named, and the others have confirmed the password.
@@ -72,19 +68,49 @@ func (u *usersCall) setPassword() error {
 	return errors.Join(incomplete, settings.print(u.Call, "Changed the password of "+u.name+"."))
 }
 
-func (u *usersCall) previewPassword() error {
-	revoke := u.Args.Has("revoke")
+// planRevocation returns nil if only the password is to change. Where the brokers cannot revoke, that
+// is still better than leaving a leaked password valid, so only an explicit --revoke fails.
+func (u *usersCall) planRevocation() (*users.Revocation, error) {
+	if u.Args.Has("no-revoke") {
+		return nil, nil
+	}
+
+	// The search for the registry waits for a hung broker, as the plan does, so they overlap.
+	// It ends at the latest with its own timeout.
+	go u.registry()
+	revocation, err := users.PlanRevocation(u.Context, u.kafka, u.name)
+	switch {
+	case err != nil || revocation.Obstacle == "":
+		return revocation, err
+	case u.Args.Has("revoke"):
+		return nil, cli.Errorf("Nothing was changed. %s", revocation.Obstacle)
+	}
+	u.AddCaution("only the password changes. %s %s", users.ConnectionsRemain, revocation.Obstacle)
+	return nil, nil
+}
+
+// describeRevocation returns a predicate that names the tokens, since the jobs that use them will stop.
+func (u *usersCall) describeRevocation(revocation *users.Revocation) string {
+	const step = "close its connections and delete its delegation tokens"
+	ids, _ := revocation.Tokens(u.Context, u.kafka) // fails where tokens are off, and over a listener without a login
+	if len(ids) == 0 {
+		return step
+	}
+	return step + " (" + strings.Join(ids, ", ") + ")"
+}
+
+func (u *usersCall) previewPassword(revocation *users.Revocation) error {
 	if u.JSON {
-		return u.PrintJSON(map[string]any{"dryRun": true, "wouldChange": u.name, "wouldRevoke": revoke})
+		return u.PrintJSON(map[string]any{"dryRun": true, "wouldChange": u.name, "wouldRevoke": revocation != nil})
 	}
 	u.Would("change the password of %s", u.name)
-	if revoke {
-		u.Would("close its connections and delete its delegation tokens")
+	if revocation != nil {
+		u.Would("%s", u.describeRevocation(revocation))
 	}
 	return nil
 }
 
-// revoke fails unless every broker has ended the access, or will when it returns.
+// revoke names the brokers that may still serve the user. With --revoke, one that cannot revoke is a failure.
 func (u *usersCall) revoke(revocation *users.Revocation, settings *clientSettings) (err error) {
 	client := u.kafka
 	if u.caller.Is(u.name) { // the revocation closes this command's connections too
@@ -100,7 +126,7 @@ func (u *usersCall) revoke(revocation *users.Revocation, settings *clientSetting
 	}
 	settings.Revoked = &revoked
 	u.reportRevoked(revoked)
-	if len(revoked.Unsupported) > 0 {
+	if len(revoked.Unsupported) > 0 && u.Args.Has("revoke") {
 		return cli.Errorf("The password has changed, but not every broker can revoke access. Restart those that cannot, one at a time.")
 	}
 	return nil

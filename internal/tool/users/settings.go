@@ -56,7 +56,7 @@ type clientSettings struct {
 	Certificates map[string]string `json:"certificates,omitempty"`
 	// Files are the paths that were written for --out.
 	Files []string `json:"files,omitempty"`
-	// Revoked is the outcome of --revoke.
+	// Revoked is nil if nothing was revoked.
 	Revoked *users.Revoked `json:"revoked,omitempty"`
 
 	dir   string // of --out, absolute

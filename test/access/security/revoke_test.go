@@ -139,20 +139,21 @@ func revokeAndDelete(t *testing.T, c *fixture.Secured) {
 	c.Await("users describe alice", "Topic orders: Describe, DescribeConfigs, Read Group a,b: Read")
 	first := holdLogin(t, c.Login("alice", "first"))
 	token := first.holdToken(c, "alice")
-	fixture.Contains(t, c.Output("users set-password alice"+passwordOption(t, "second")), "Open connections", "--revoke")
+	fixture.Contains(t, c.Output("users set-password alice --no-revoke"+passwordOption(t, "second")), "Open connections")
 	c.Await("users delete alice --dry-run", "would delete user alice and 4 ACLs")
-	c.Run("users set-password alice --revoke --dry-run")
+	c.Await("users set-password alice --dry-run", "delete its delegation tokens (")
+	c.Fails("users set-password alice --revoke --no-revoke", "does not go together")
 	first.expect("after a planned change", 3)
 	second := holdLogin(t, c.Login("alice", "second"))
 
-	c.Run("users set-password alice --revoke" + passwordOption(t, "third"))
+	c.Run("users set-password alice" + passwordOption(t, "third"))
 	first.expect("the first password", 0)
 	second.expect("the second password", 0)
 	token.expect("her token", 0)
 
 	third := holdLogin(t, c.Login("alice", "third"))
 	newToken := third.holdToken(c, "alice")
-	c.Run("users set-password alice")
+	c.Run("users set-password alice --no-revoke")
 	c.Run("users delete app")
 	third.expect("a planned change between revocations", 3)
 	newToken.expect("a token from after the revocation", 3)
@@ -177,6 +178,29 @@ func revokeByPruning(t *testing.T, c *fixture.Secured) {
 	c.Run(prune("mechanisms: []"))
 	first.expect("a pruned password", 0)
 	token.expect("the token of a pruned password", 0)
+}
+
+func TestThePasswordOfTheBrokersChangesWithoutARevocation(t *testing.T) {
+	t.Parallel()
+	const module = "org.apache.kafka.common.security.scram.ScramLoginModule"
+	login := "127.0.0.1:" + real.FreePort(t)
+	b := real.Barnabas(t, 1, "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+login, "sasl.enabled.mechanisms=SCRAM-SHA-512")
+	u := fixture.UserOf(t, b.Addr)
+	u.Run("users create node" + passwordOption(t, "first"))
+	b.Stop()
+	b.Override("security.inter.broker.protocol=SASL_PLAINTEXT")
+	b.Override("sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512")
+	b.Override("scram-sha-512.sasl.jaas.config=" + module + ` required username="node" password="first";`)
+	b.Restart(t)
+
+	logIn := func(password string) error {
+		mechanism := scram.Auth{User: "node", Pass: password}.AsSha512Mechanism()
+		return fixture.UserOf(t, login).As(nil, kgo.SASL(mechanism)).Client().Ping(t.Context())
+	}
+	u.Fails("users set-password node --revoke"+passwordOption(t, "second"), "Nothing was changed", "Give the brokers another user")
+	fixture.Check(t, logIn("first"))
+	u.Succeeds("users set-password node"+passwordOption(t, "second"), "only the password changes", "Open connections")
+	u.Eventually(func() error { return logIn("second") })
 }
 
 func TestAnUnreachableNodeRevokesWhenItReturns(t *testing.T) {

@@ -123,7 +123,7 @@ func TestSendersOfASecureCluster(t *testing.T) {
 		proxy.post("/topics/app.first/raw", "").expect(t, 200)
 		c.In(t).CreateTopic("app.upload", 1)
 		finishUpload := beginSlowUpload(t, proxy, "/topics/app.upload/raw")
-		c.In(t).Run("users set-password app --yes --password-file " + fixture.PropertiesFile(t, "the-next-"+password))
+		c.In(t).Run("users set-password app --no-revoke --yes --password-file " + fixture.PropertiesFile(t, "the-next-"+password))
 		c.Login("app", "the-next-"+password).In(t).Await("topics list", "app.first")
 
 		changed := time.Now()

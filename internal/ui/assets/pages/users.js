@@ -59,8 +59,8 @@ const passwordForm = ({ name }) => ({
   action: "Change password",
   body: () => [
     passwordInput(),
-    checkbox("Close open connections and delete delegation tokens", { name: "revoke" }),
-    muted("Choose that after a leak. The change applies to all of the user's mechanisms."),
+    checkbox("Close open connections and delete delegation tokens", { name: "revoke", checked: true }),
+    muted("Clear that only for a planned change. The change applies to all of the user's mechanisms."),
     muted("If barnabas apply sets this password, change the declared secret first, or the old one returns."),
   ],
   submit: (field) => post("alter-user", { name, password: field("password"), revoke: Boolean(field("revoke")) }),
