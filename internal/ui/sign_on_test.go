@@ -2,7 +2,6 @@ package ui
 
 import (
 	"encoding/json"
-	"log/slog"
 	"maps"
 	"net/http"
 	"strings"
@@ -132,7 +131,7 @@ func TestSingleSignOn(t *testing.T) {
 		var requests sync.WaitGroup
 		for range 4 {
 			requests.Go(func() {
-				checkGet(t, second, "api/session", tokens.Session, http.StatusOK, `"noRights":false,"sharedPrincipal":""`)
+				checkGet(t, second, "api/session", tokens.Session, http.StatusOK, `"noRights":false`)
 			})
 		}
 		requests.Wait()
@@ -259,11 +258,14 @@ func TestSingleSignOn(t *testing.T) {
 	})
 }
 
-func TestAPrincipalThatNamesTheClientIsReported(t *testing.T) {
-	c := startSignOnCluster(t, barnabastest.WithProperty(subjectClaimKey, "azp"))
+func TestNobodySignsInWithAPrincipalThatNamesTheClient(t *testing.T) {
+	const other = "listener.name.passwords."
+	c := startSignOnCluster(t, barnabastest.WithProperty(subjectClaimKey, "azp"),
+		barnabastest.WithProperty(other+subjectClaimKey, "sub"),
+		barnabastest.WithProperty(other+"sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER"),
+		barnabastest.WithProperty(other+"oauthbearer.sasl.jaas.config", "OAuthBearerLoginModule required;"),
+		barnabastest.WithProperty(other+"oauthbearer.sasl.server.callback.handler.class", config.OAuthValidatorClass))
 	s := c.serve(t, c.tokens, nil)
-	var logged strings.Builder
-	s.log = slog.New(slog.NewTextHandler(&logged, nil))
 
 	// Without the claim, the brokers reject the token, and tell a client no reason.
 	if status, body := c.trySignOn(t, s, "alice"); status != http.StatusUnauthorized || !strings.Contains(body, subjectClaimKey) {
@@ -271,10 +273,14 @@ func TestAPrincipalThatNamesTheClientIsReported(t *testing.T) {
 	}
 
 	c.provider.Set(openid.Behavior{Claims: jwt.MapClaims{"azp": openid.ClientID}})
-	checkGet(t, s, "api/session", c.signOn(t, s, "alice").Session, http.StatusOK, `"sharedPrincipal":"User:barnabas"`)
-	if want := "user=alice principal=User:barnabas"; !strings.Contains(logged.String(), want) {
-		t.Errorf("log = %q, want %q in it", logged.String(), want)
+	const reason = "everybody who signs in User:barnabas"
+	if status, body := c.trySignOn(t, s, "alice"); status != http.StatusUnauthorized || !strings.Contains(body, reason) {
+		t.Errorf("a login with the claim = %d %s, want 401 and %q", status, body, reason)
 	}
+
+	// A session may have begun before the brokers took that claim.
+	earlier := c.signOn(t, c.serve(t, c.passwords, nil), "alice")
+	checkGet(t, s, "api/topics", earlier.Session, http.StatusUnauthorized, reason)
 }
 
 func TestCheckConfigWarnsOfAPrincipalThatNamesTheClient(t *testing.T) {

@@ -30,7 +30,7 @@ var ErrRejected = errors.New("the login was rejected")
 // Login is one person's credential, and the time at which a broker last accepted it.
 type Login struct {
 	options  []kgo.Opt
-	accepted func(context.Context, *kgo.Client)
+	accepted func(context.Context, *kgo.Client) error
 
 	verifying semaphore.Semaphore // guards verified, and the calls of accepted
 	verified  time.Time
@@ -39,8 +39,8 @@ type Login struct {
 
 // NewLogin returns a login that is not yet verified. The credential is in the options of a client,
 // and may be for any SASL mechanism. accepted may be nil. It is called with the client of each
-// successful check, one call at a time, to ask the cluster more about the person.
-func NewLogin(options []kgo.Opt, accepted func(context.Context, *kgo.Client)) *Login {
+// successful check, one call at a time, to ask the cluster more about the person. Its error fails the check.
+func NewLogin(options []kgo.Opt, accepted func(context.Context, *kgo.Client) error) *Login {
 	return &Login{options: options, accepted: accepted, verifying: semaphore.New(1)}
 }
 
@@ -74,15 +74,13 @@ func (l *Login) Verify(ctx context.Context, maxAge time.Duration) error {
 		if errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return fmt.Errorf("%w: %w", ErrRejected, err)
 		}
-		if err != nil {
-			return err
+		if err == nil && l.accepted != nil {
+			err = l.accepted(ctx, k)
 		}
-
-		l.verified = time.Now()
-		if l.accepted != nil {
-			l.accepted(ctx, k)
+		if err == nil {
+			l.verified = time.Now()
 		}
-		return nil
+		return err
 	})
 }
 

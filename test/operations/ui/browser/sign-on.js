@@ -249,16 +249,6 @@ await step("the notice ends with the first topic", async () => {
   await haveTheTest("give everybody a prefix");
   assert.equal(await status(`${UI}api/create-topic`, (await stored()).token, { name: "sandbox.first" }), 200);
   await page.getByText("no topic yet").waitFor({ state: "detached" });
-});
-
-await step("a principal that all people share is shown", async () => {
-  await page.route("**/api/session", async (route) => {
-    const json = await (await route.fetch()).json();
-    await route.fulfill({ json: { ...json, signOn: { ...json.signOn, sharedPrincipal: "User:barnabas" } } });
-  });
-  await page.reload();
-  await see(".notice", "single sign-on is User:barnabas", "sasl.oauthbearer.sub.claim.name");
-  await page.unroute("**/api/session");
   await press("Sign out");
   await signOutAtProvider();
 });
