@@ -22,6 +22,7 @@ func (b *Broker) derive(p *problems) {
 
 	b.checkIdentity(p)
 	b.checkKRaft(p)
+	b.closeDefaultKeeperPort()
 	b.checkUnsupported(p)
 	b.checkSecurity(p)
 	b.checkAuthorizer(p)

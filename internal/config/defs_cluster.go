@@ -45,7 +45,7 @@ var clusterDefinitions = []Definition{
 	def("keeper.dir", TypeString, "barnabas-data/keeper", anything, High, ReadOnly,
 		"Data directory of the embedded ZooKeeper.").ours(),
 	def("keeper.listen", TypeString, "127.0.0.1:2181", anything, High, ReadOnly,
-		"Address of the embedded ZooKeeper, host:port; empty (the default with an authorizer or process.roles) opens no port.").ours(),
+		"Address of the embedded ZooKeeper, host:port; empty opens no port, and is the default with process.roles, an authorizer, or a listener that needs a login.").ours(),
 	def("keeper.ssl.keystore.location", TypeString, null, anything, Medium, ReadOnly,
 		"Key store of keeper.ssl.listen: JKS, PKCS12 or PEM.").ours(),
 	def("keeper.ssl.keystore.password", TypePassword, null, anything, Medium, ReadOnly,

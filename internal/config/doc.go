@@ -26,4 +26,5 @@
 //     an error or a printed snapshot.
 //  5. Every property is applied, reported as having no effect, or rejected.
 //  6. A reference to a config provider is resolved or is an error.
+//  7. A static property or a client's change that restricts access is in force, or is an error.
 package config

@@ -160,3 +160,6 @@ func (b *Broker) ListenerProtocol(name string) (Protocol, bool) {
 	p, ok := b.protocols[strings.ToUpper(name)]
 	return p, ok
 }
+
+func (l Listener) usesTLS() bool  { return l.Protocol == SSL || l.Protocol == SASLSSL }
+func (l Listener) usesSASL() bool { return l.Protocol == SASLPlaintext || l.Protocol == SASLSSL }

@@ -181,6 +181,7 @@ func (l *Loader) Reject(source, text string) {
 // Check validates everything collected. It may be called once.
 func (l *Loader) Check(jvm JVMOptions) *Report {
 	b := build(resolveStatic(l.static, jvm, &l.problems), nil, nil, jvm, &l.problems)
+	b.checkAccess(&l.problems)
 	r := &Report{Config: b, Warnings: l.warnings}
 
 	for _, key := range slices.Sorted(maps.Keys(l.static)) {
@@ -193,6 +194,11 @@ func (l *Loader) Check(jvm JVMOptions) *Report {
 				l.problems.add(Conflict, key, problem)
 				continue
 			}
+		}
+
+		if problem := l.lostRestriction(b, key); problem != "" {
+			l.problems.add(Conflict, key, problem)
+			continue
 		}
 
 		if warning := l.fileMistake(key); warning != "" {

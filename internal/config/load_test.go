@@ -95,7 +95,7 @@ func TestLoadWarnsOfProbableMistakes(t *testing.T) {
 		{"# caf\xc3\xa9\nbroker.id=1", ""},
 		{"keeper.listen=", ""},
 		{"zookeeper.connect=", "zookeeper.connect is empty, so the broker runs a cluster of its own on the embedded ZooKeeper"},
-		{"super.users=User:a;\\\nauthorizer.class.name=a.B", "authorizer.class.name has no effect because it is part of the value of super.users; check for a stray backslash or a missing line break"},
+		{"super.users=User:a;\\\nnum.partitions=3", "num.partitions has no effect because it is part of the value of super.users; check for a stray backslash or a missing line break"},
 		{"ssl.key.password=hidden\\\nssl.client.auth = required", "ssl.client.auth has no effect because it is part of the value of ssl.key.password; check for a stray backslash or a missing line break"},
 		{"broker.rack=alistener.name.ssl.ssl.client.auth=required", "listener.name.ssl.ssl.client.auth has no effect because it is part of the value of broker.rack; check for a stray backslash or a missing line break"},
 		{"ssl.key.password=transport=", ""},

@@ -57,6 +57,19 @@ func (l *Loader) lostConnect(key string) string {
 	return ""
 }
 
+// lostRestriction returns an error if the value of key has swallowed a line that restricts access, or "".
+func (l *Loader) lostRestriction(b *Broker, key string) string {
+	joined := l.joinedProperty(key)
+	if joined == "" {
+		return ""
+	}
+	_, assignment, _ := strings.Cut(l.static[key], joined)
+	if b.missingRestriction(joined, trim(strings.TrimLeft(assignment, " \t="))) == "" {
+		return ""
+	}
+	return joined + " restricts access, but would be ignored as part of the value of " + key + "; put it on a line of its own, with no backslash before it"
+}
+
 // otherKindOfFile returns a warning for a key of a file that is easily mistaken
 // for server.properties, or "".
 func otherKindOfFile(key string) string {

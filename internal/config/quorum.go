@@ -150,7 +150,7 @@ func (b *Broker) deriveSoleVoter() {
 
 // Authenticates reports whether a listener admits only clients with credentials.
 func (b *Broker) Authenticates(l Listener) bool {
-	return l.Protocol == SASLPlaintext || l.Protocol == SASLSSL || l.Protocol == SSL && b.ForListener(l.Name).String("ssl.client.auth") == "required"
+	return l.usesSASL() || b.ClientAuth(l) == "required"
 }
 
 // Exposes reports whether a listener admits anyone from other hosts.
@@ -160,6 +160,26 @@ func (b *Broker) Exposes(l Listener) bool { return !b.Authenticates(l) && !loopb
 // with authentication.
 func (b *Broker) RestrictsClients() bool {
 	return b.HasAuthorizer() || slices.ContainsFunc(b.listeners, b.Authenticates)
+}
+
+// checkControllerLogin rejects a controller listener through which anyone could lift the restrictions of
+// clients. A sole voter does not need that listener, and keeps it closed instead.
+func (b *Broker) checkControllerLogin(p *problems) {
+	q := b.quorum
+	if q == nil || b.OwnsKeeper() || !b.RestrictsClients() || b.Bool(AllowUnauthenticated) {
+		return
+	}
+
+	listeners := q.Listeners
+	if b.BrokerOnly() && q.Protocol != SSL { // only a voter knows whether it requires certificates
+		listeners = []Listener{{Name: q.ListenerName, Protocol: q.Protocol}}
+	}
+	for _, l := range listeners {
+		p.conflict(b.Authenticates(l), controllerListeners, fmt.Sprintf("the controller listener %s has no authentication, although clients are "+
+			"authenticated or authorized, so whoever reaches its port can change ACLs and passwords. To start all the same, set %s=true. "+
+			"Then secure it as in docs/operate/scaling/quorum.md#changing-the-controller-listener, since a change in place splits a running quorum",
+			l.Name, AllowUnauthenticated))
+	}
 }
 
 func (b *Broker) deriveQuorum(p *problems) *Quorum {

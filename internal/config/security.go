@@ -14,6 +14,9 @@ const securityPackage = "org.apache.kafka.common.security."
 // OAuthValidatorClass is Kafka's callback handler for signed OAuth tokens.
 const OAuthValidatorClass = securityPackage + "oauthbearer.OAuthBearerValidatorCallbackHandler"
 
+// OAuthUnsecuredClass is Kafka's callback handler for unsigned tokens, which believes whatever they claim.
+const OAuthUnsecuredClass = securityPackage + "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+
 // LegacyPrincipalBuilder was removed in Kafka 3.0. It applies no mapping rules to
 // certificates, and otherwise equals the default.
 const LegacyPrincipalBuilder = securityPackage + "auth.DefaultPrincipalBuilder"
@@ -99,21 +102,6 @@ func (b *Broker) Scoped(listener, mechanism string) func(key string) (string, bo
 		}
 		return "", false
 	}
-}
-
-// Miscased returns the properties, by key, that [Broker.Scoped] would read for a key if they were
-// written in lower case. Like Kafka, nothing applies them.
-func (b *Broker) Miscased(listener, mechanism, key string) map[string]string {
-	prefixes := scopePrefixes(listener, mechanism)
-	found := map[string]string{}
-	for written, text := range b.set {
-		lower := strings.ToLower(written)
-		prefix, named := strings.CutSuffix(lower, key)
-		if named && lower != written && slices.Contains(prefixes, prefix) {
-			found[written] = trim(text)
-		}
-	}
-	return found
 }
 
 // scopePrefixes returns the prefixes of a listener and a mechanism, in order of precedence.

@@ -62,7 +62,7 @@ var foreignKeys = []struct {
 	{builtInTier, []string{"follower.fetch.last.tiered.", "log.remote.", "remote.list.offsets.", "remote.log.manager.follower.",
 		"rlmm.config.", "rsm.config."}},
 	{noJavaClasses, []string{"sasl.oauthbearer.jwt."}},
-	{"OAuth is configured as in Kafka 3.9.", []string{"sasl.oauthbearer.allow.unverified.", "sasl.oauthbearer.assertion."}},
+	{"OAuth is configured as in Kafka 3.9.", []string{"sasl.oauthbearer.allow.unverified.audience", "sasl.oauthbearer.assertion."}},
 	{noJavaClasses, []string{"group.streams.topology.description."}},
 	{"Removed from Kafka before 3.0.", []string{"controller.message.queue.size", "log.cleanup.interval.mins", "replica.lag.max.messages", "zookeeper.sync.time.ms"}},
 }
@@ -127,7 +127,7 @@ func (b *Broker) misplaced(key string) string {
 	switch {
 	case listener != "" && len(b.listeners) > 0 && !b.hasListenerPrefix(key):
 		return fmt.Sprintf("%s has no effect: the prefix must name a listener in lower case (%s)", key, strings.ToLower(strings.Join(listenerNames(b.listeners), ", ")))
-	case mechanism != "" && !slices.Contains([]string{"plain", "scram-sha-256", "scram-sha-512", "gssapi", "oauthbearer"}, mechanism):
+	case mechanism != "" && !slices.Contains(saslMechanisms, mechanism):
 		return key + " has no effect: the prefix must name a SASL mechanism in lower case"
 	case mechanism != "", properties.IsProviderKey(key):
 		return ""

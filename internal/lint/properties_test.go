@@ -49,6 +49,7 @@ var clientProperties = []string{
 // computedNames are the calls whose property cannot be traced, with why each is accepted.
 var computedNames = map[string]string{
 	"config/kraft.go: String(key)":             "the same condition compares it with a constant",
+	"config/restrictions.go: Scoped(name)":     "the names are the keys of a table, and the lookup cannot panic",
 	"bucket/settings.go: String(prefix + key)": "it filters constants that are also read directly",
 	"security/zookeeper.go: Scoped(names[0])":  "the other elements are system properties of Java, and the lookup cannot panic",
 	"weblogin/embedded.go: Bool(d.Name)":       "the name and the type come from a definition",

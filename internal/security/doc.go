@@ -33,4 +33,5 @@
 //  7. No login completes with a password or token that was revoked after it began.
 //  8. Groups come only from a signed token of the expected issuer and audience. They
 //     belong to one authentication, and the next one replaces them.
+//  9. An unsigned token, or one of any issuer, is accepted only if a property asks for that by name.
 package security

@@ -70,7 +70,7 @@ func TestCheckNamesEveryProblemAndNoSecret(t *testing.T) {
 		{"com.example.Ldap is not supported", plainWith + `com.example.Ldap required user_a="hidden";`},
 		{"listener.name.s.plain.sasl.jaas.config: ", users + "|listener.name.s.plain.sasl.jaas.config=hidden"},
 		{"username and password", users + between + "PLAIN"},
-		{"would accept unsigned", oauth + "listener.name.s.oauthbearer.sasl.oauthbearer.jwks.endpoint.url=file:/keys"},
+		{"has no handler", oauth + "listener.name.s.oauthbearer.sasl.oauthbearer.jwks.endpoint.url=file:/keys"},
 		{"jwks.endpoint.url: expected", oauth + "oauthbearer.sasl.server.callback.handler.class=" + config.OAuthValidatorClass},
 		{"com.example.Login", oauth + "oauthbearer.sasl.login.callback.handler.class=com.example.Login" + between + "OAUTHBEARER"},
 		{"mapping.rules|key store /none|trust store /none|TLSv9|GSSAPI", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_SSL|" +
@@ -107,7 +107,7 @@ func TestForeignJWTValidatorStopsOnlyAListenerThatWouldUseIt(t *testing.T) {
 		_, err := Check(broker(t, "sasl.enabled.mechanisms="+mechanism, property,
 			"oauthbearer.sasl.jaas.config="+oauthModule+" required;",
 			"oauthbearer.sasl.server.callback.handler.class="+config.OAuthValidatorClass,
-			"sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys"))
+			"sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys", issuerKey+"=idp"))
 		return err
 	}
 	for _, prefix := range []string{"", "listener.name.s.", "listener.name.s.oauthbearer."} {
@@ -133,7 +133,7 @@ func TestRestrictionsOfTheJVMAreEnforcedOrRejected(t *testing.T) {
 		}
 	}
 	base := []string{"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_SSL", "ssl.keystore.location=" + real.PEM(t).Server,
-		"sasl.enabled.mechanisms=OAUTHBEARER", "oauthbearer.sasl.jaas.config=" + oauthModule + " required;",
+		"sasl.enabled.mechanisms=OAUTHBEARER", "oauthbearer.sasl.jaas.config=" + oauthModule + " required;", issuerKey + "=idp",
 		"oauthbearer.sasl.server.callback.handler.class=" + config.OAuthValidatorClass, "sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys"}
 	for _, c := range []struct{ option, property, want string }{
 		{allowedURLsProperty + "=file:/keys,http://localhost:1/keys", "", ""},
@@ -297,7 +297,8 @@ func TestMappingRulesThatMatchNoNodeGetAWarning(t *testing.T) {
 }
 
 func TestUnsignedTokensNeedTheirScope(t *testing.T) {
-	m := loaded(t, broker(t, "sasl.enabled.mechanisms=OAUTHBEARER", `oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required unsecuredValidatorRequiredScope="b";`))
+	m := loaded(t, broker(t, "sasl.enabled.mechanisms=OAUTHBEARER", unsignedTokens,
+		`oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required unsecuredValidatorRequiredScope="b";`))
 	for scope, want := range map[string]string{"|a|b": "", "|a": `{"status":"insufficient_scope", "scope":"[b]"}`} {
 		client, err := Client{Properties: FromMap(map[string]string{"sasl.mechanism": oauthName,
 			"sasl.jaas.config": `OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=a unsecuredLoginListClaim_scope="` + scope + `"`})}.SASL()

@@ -1,40 +1,38 @@
 package security
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"barnabas/internal/config"
 )
 
-func TestAValidatorWithoutAnIssuerOrAnAudienceStartsWithAWarning(t *testing.T) {
-	const prefix = "listener.name.s.oauthbearer."
+func TestAValidatorNeedsAnIssuerUnlessThatIsWaived(t *testing.T) {
+	const prefix, audience = "listener.name.s.oauthbearer.", audienceKey + "=kafka"
 	for _, c := range []struct {
 		properties []string
-		want       string // the end of the warning, or "" for none
+		err, warns string
 	}{
-		{nil, "set " + issuerKey + " and " + audienceKey},
-		{[]string{issuerKey + "=idp"}, "for any application if the provider's keys have signed them; set " + audienceKey},
-		{[]string{issuerKey + "=idp", audienceKey + "= , "}, "set " + audienceKey},
-		{[]string{audienceKey + "=kafka"}, "from any issuer if the provider's keys have signed them; set " + issuerKey},
-		{[]string{"listener.name.other." + issuerKey + "=idp", audienceKey + "=kafka"}, "set " + issuerKey},
-		{[]string{issuerKey + "=idp", audienceKey + "=kafka"}, ""},
-		{[]string{prefix + issuerKey + "=idp", prefix + audienceKey + "=kafka"}, ""},
+		{properties: []string{audience}, err: anyIssuerKey + "=true"},
+		{properties: []string{audience, issuerKey + "= "}, err: "set " + issuerKey},
+		{properties: []string{audience, anyIssuerKey + "=false"}, err: "set " + issuerKey},
+		{properties: []string{audience, "listener.name.other." + issuerKey + "=idp"}, err: "set " + issuerKey},
+		{properties: []string{audience, anyIssuerKey + "=true", groupsClaimKey + "=groups"}, err: "needs both"},
+		{properties: []string{audience, anyIssuerKey + "=true"}},
+		{properties: []string{audience, prefix + anyIssuerKey + "=TRUE"}},
+		{properties: []string{audience, issuerKey + "=idp"}},
+		{properties: []string{prefix + audience, prefix + issuerKey + "=idp"}},
+		{properties: []string{issuerKey + "=idp"}, warns: "set " + audienceKey},
+		{properties: []string{issuerKey + "=idp", audienceKey + "= , "}, warns: "set " + audienceKey},
 	} {
 		validating := []string{prefix + serverHandlerKey + "=" + config.OAuthValidatorClass, jwksURLKey + "=http://localhost:1/keys"}
 		warnings, err := Check(oauthBroker(t, append(validating, c.properties...)...))
-		if err != nil {
-			t.Errorf("%v: error = %v, want none", c.properties, err)
+		if (err != nil) != (c.err != "") || !strings.Contains(fmt.Sprint(err), c.err) {
+			t.Errorf("%v: error = %v, want %q", c.properties, err, c.err)
 		}
-
-		var got string
-		for _, w := range warnings {
-			if strings.Contains(w.Text, "OAUTHBEARER") {
-				got += w.Text
-			}
-		}
-		if (got == "") != (c.want == "") || !strings.HasSuffix(got, c.want) {
-			t.Errorf("%v: warning = %q, want one that ends in %q", c.properties, got, c.want)
+		if (len(warnings) > 0) != (c.warns != "") || !strings.Contains(fmt.Sprint(warnings), c.warns) {
+			t.Errorf("%v: warnings = %v, want %q", c.properties, warnings, c.warns)
 		}
 	}
 }

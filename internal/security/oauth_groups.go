@@ -27,17 +27,9 @@ func userOf(b oauth.Bearer) User {
 	return User{Principal: userPrefix + b.Subject, Groups: acl.NewGroups(b.Groups), Name: b.Name}
 }
 
-// checkGroupsClaim returns an error if a listener that validates tokens must not take groups from
-// them, or would ignore the setting that asks it to.
+// checkGroupsClaim returns an error if a listener that validates tokens must not take groups from them.
 func (b *builder) checkGroupsClaim(v *oauth.Validator) error {
 	if v.GroupsClaim == "" {
-		// A Deny for a group would bind nobody (safety rule 5).
-		for key, value := range b.all.Miscased(b.listener.Name, oauthName, groupsClaimKey) {
-			if value != "" {
-				return fmt.Errorf("OAUTHBEARER would ignore %s; write the whole key in lower case, "+
-					"the names of the listener and the mechanism included", key)
-			}
-		}
 		return nil
 	}
 

@@ -32,11 +32,10 @@ func TestGroupsNeedValidatedTokensAndSayWhereTheyHaveNoEffect(t *testing.T) {
 	}{
 		{properties: validating(provider, withGroups)},
 		{properties: validating(provider, subjectClaimKey+"=email", "super.users=Group:ops")},
-		{properties: []string{withGroups}, err: "needs signed tokens"},
-		{properties: []string{withGroups, "listener.name.s.oauthbearer." + serverHandlerKey + "=" + unsecuredHandler}, err: "needs signed tokens"},
+		{properties: []string{withGroups}, err: "has no handler"},
+		{properties: []string{withGroups, unsignedTokens}, err: "needs signed tokens"},
 		{properties: validating(provider, withGroups, issuerKey+"="), err: "needs both"},
 		{properties: validating(provider, withGroups, audienceKey+"="), err: "needs both"},
-		{properties: validating(provider, "listener.name.S."+withGroups), err: "lower case"},
 		{properties: validating(provider, withGroups, subjectClaimKey+"=email"), warns: "a super user's included"},
 		{properties: validating(provider, withGroups, subjectClaimKey+"=preferred_username"), warns: "a super user's included"},
 		{properties: validating(provider, withGroups, "super.users=Group:ops"), warns: "are no super users"},

@@ -1,8 +1,6 @@
 package security
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -10,8 +8,9 @@ import (
 )
 
 const (
-	oauthEntryKey    = "listener.name.s.oauthbearer.sasl.jaas.config"
-	unsecuredHandler = "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+	oauthEntryKey   = "listener.name.s.oauthbearer.sasl.jaas.config"
+	oauthHandlerKey = "listener.name.s.oauthbearer." + serverHandlerKey
+	unsignedTokens  = oauthHandlerKey + "=" + config.OAuthUnsecuredClass
 )
 
 // oauthBroker has OAUTHBEARER on the listener S, without a callback handler.
@@ -20,64 +19,26 @@ func oauthBroker(t *testing.T, properties ...string) *config.Broker {
 	return broker(t, append([]string{"sasl.enabled.mechanisms=OAUTHBEARER", oauthEntryKey + "=" + oauthModule + " required;"}, properties...)...)
 }
 
-func TestIgnoredValidationSettingsStopAListenerForUnsignedTokens(t *testing.T) {
-	named := map[string]string{} // what the error names, by property
-	for _, prefix := range []string{
-		"listener.name.S.oauthbearer.", "listener.name.s.OAUTHBEARER.", "listener.name.S.OAuthBearer.", "listener.name.S.",
-		"OAUTHBEARER.", "LISTENER.NAME.s.",
-	} {
-		for key, value := range map[string]string{
-			serverHandlerKey: config.OAuthValidatorClass, jwksURLKey: "file:/hidden", issuerKey: "hidden", audienceKey: "hidden",
-			"sasl.jaas.config": oauthModule + ` required oauth.jwks.endpoint.uri="file:/hidden";`,
-		} {
-			named[prefix+key+"="+value] = prefix + key
-		}
-	}
-	named[strings.ToUpper(issuerKey)+"=hidden"] = strings.ToUpper(issuerKey)
-	for _, option := range []string{
-		"oauth.jwks.endpoint.uri", "oauth.introspection.endpoint.uri", "oauth.valid.issuer.uri", "oauth.check.audience",
-		"oauth.custom.claim.check", jwksURLKey,
-	} {
-		named[oauthEntryKey+"="+oauthModule+" required "+option+`="hidden";`] = option
-	}
-
-	for property, want := range named {
-		_, err := Check(oauthBroker(t, property))
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {
-			t.Errorf("%s: got %v, want an error that names %s and no value", property, err, want)
-		}
-
-		explicit := "listener.name.s.oauthbearer." + serverHandlerKey + "=" + unsecuredHandler
-		if _, err := Check(oauthBroker(t, property, explicit)); err != nil {
-			t.Errorf("%s with the handler for unsigned tokens: got %v, want no error", property, err)
-		}
-	}
-}
-
-func TestStrimzisOptionsInAJAASFileStopAListenerForUnsignedTokens(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "jaas.conf")
-	text := `KafkaServer { OAuthBearerLoginModule required; OAuthBearerLoginModule required oauth.valid.issuer.uri="issuer"; };`
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	c := oauthBroker(t, oauthEntryKey+"=").WithJVM(config.ParseJVMOptions("-Djava.security.auth.login.config=" + path))
-	if _, err := Check(c); err == nil || !strings.Contains(err.Error(), "oauth.valid.issuer.uri in section KafkaServer") {
-		t.Errorf("got %v, want an error that names the option and its section", err)
-	}
-}
-
-func TestSettingsThatAskForNoValidationLeaveUnsignedTokensOn(t *testing.T) {
+func TestUnsignedTokensNeedTheirHandlerByName(t *testing.T) {
 	for _, property := range []string{
-		"listener.name.PLAINTEXT.oauthbearer." + jwksURLKey + "=file:/keys",
-		"listener.name.S.PLAIN." + serverHandlerKey + "=" + config.OAuthValidatorClass,
-		"listener.name.S.oauthbearer." + serverHandlerKey + "=" + unsecuredHandler,
-		"listener.name.S.oauthbearer." + issuerKey + "=",
-		oauthEntryKey + "=" + oauthModule + ` required oauth.client.id="a" oauth.token.endpoint.uri="file:/token" oauth.check.audience="false";`,
+		issuerKey + "=",
+		jwksURLKey + "=file:/keys",
+		oauthHandlerKey + "=",
+		oauthHandlerKey + "=org.apache.kafka.common.security.authenticator.SaslServerCallbackHandler",
+		"listener.name.other.oauthbearer." + serverHandlerKey + "=" + config.OAuthUnsecuredClass,
+		"listener.name.s.plain." + serverHandlerKey + "=" + config.OAuthUnsecuredClass,
+		oauthEntryKey + "=" + oauthModule + ` required unsecuredLoginStringClaim_sub="admin";`,
+		oauthEntryKey + "=" + oauthModule + ` required oauth.jwks.endpoint.uri="file:/keys";`,
 	} {
-		warnings, err := Check(oauthBroker(t, property))
-		if err != nil || len(warnings) != 1 {
-			t.Errorf("%s: got %v and the warnings %v, want no error and one warning", property, err, warnings)
+		_, err := Check(oauthBroker(t, property))
+		for _, line := range []string{oauthHandlerKey + "=" + config.OAuthValidatorClass, unsignedTokens} {
+			if err == nil || !strings.Contains(err.Error(), line) {
+				t.Errorf("%s: error = %v, want one that gives the line %s", property, err, line)
+			}
+		}
+
+		if warnings, err := Check(oauthBroker(t, property, unsignedTokens)); err != nil || len(warnings) != 1 {
+			t.Errorf("%s with the handler for unsigned tokens: error = %v, warnings = %v; want no error and one warning", property, err, warnings)
 		}
 	}
 }

@@ -64,10 +64,9 @@ func (b *builder) tls() *tlsSettings {
 		b.warn(w)
 	}
 
-	auth := tls.NoClientCert
-	if !usesSASL(b.listener.Protocol) || b.all.SetForListener(b.listener.Name, "ssl.client.auth") { // KIP-684
-		auth = map[string]tls.ClientAuthType{"requested": tls.VerifyClientCertIfGiven, "required": tls.RequireAndVerifyClientCert}[b.own.String("ssl.client.auth")]
-	} else if b.own.String("ssl.client.auth") != "none" {
+	clientAuth := b.all.ClientAuth(b.listener)
+	auth := map[string]tls.ClientAuthType{"requested": tls.VerifyClientCertIfGiven, "required": tls.RequireAndVerifyClientCert}[clientAuth]
+	if clientAuth != b.own.String("ssl.client.auth") {
 		b.warn("as in Kafka, ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name." + strings.ToLower(b.listener.Name))
 	}
 	if t.server, err = loaded.Server(auth); err != nil {

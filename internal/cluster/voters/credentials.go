@@ -147,20 +147,6 @@ func (k *credentials) warnings() (warnings []string) {
 			"to add it as a voter, give its controller listener in advertised.listeners", c.ID()))
 	}
 
-	listeners := q.Listeners
-	if c.BrokerOnly() && q.Protocol != config.SSL { // only a voter knows whether it requires certificates
-		listeners = []config.Listener{{Name: q.ListenerName, Protocol: q.Protocol}}
-	}
-	for _, l := range listeners {
-		if c.Authenticates(l) {
-			continue
-		}
-		if c.RestrictsClients() {
-			warnings = append(warnings, "the controller listener "+l.Name+" has no authentication, although clients are authenticated or authorized: "+
-				"whoever reaches its port can change all metadata, ACLs and credentials included; give it SASL or ssl.client.auth=required")
-		}
-	}
-
 	if err := k.admitsPeers(); err != nil {
 		warnings = append(warnings, err.Error())
 	}

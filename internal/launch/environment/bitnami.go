@@ -80,7 +80,10 @@ func (t *translator) secret(name string) string {
 
 func (t *translator) applyBitnamiTLS(listeners []string) {
 	const source = "KAFKA_TLS_TYPE"
-	t.setDefault("KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth", cmp.Or(t.vars["KAFKA_TLS_CLIENT_AUTH"], "required"))
+	t.setDefault("KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth", t.vars["KAFKA_TLS_CLIENT_AUTH"])
+	if len(listeners) > len(t.listenersWith("SASL_SSL")) { // the image's default applies to no listener with SASL
+		t.setDefault("KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth", "required")
+	}
 	for _, name := range listeners {
 		variable := "KAFKA_TLS_" + name + "_CLIENT_AUTH"
 		if name == t.interBrokerListener() && t.vars[variable] == "" {

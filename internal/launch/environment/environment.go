@@ -243,7 +243,7 @@ func (t *translator) listenersWith(layer string) []string {
 		protocols[strings.TrimSpace(name)] = protocol
 	}
 	names, controllers := t.listenerNames(), list(strings.ToUpper(t.value("controller.listener.names")))
-	if layer == "SSL" && t.severalNodes() {
+	if strings.HasSuffix(layer, "SSL") && t.severalNodes() {
 		names, controllers = append(names, controllers...), nil
 	}
 	return slices.DeleteFunc(names, func(name string) bool {

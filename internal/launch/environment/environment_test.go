@@ -65,6 +65,11 @@ var translations = map[string]struct{ variables, files, want, finding string }{
 		files:     "/opt/bitnami/kafka/config/certs/kafka.keystore.jks= | /bitnami/kafka/data/x=",
 		want:      "ssl.client.auth=required | ssl.keystore.password=p | ssl.keystore.location=/opt/bitnami/kafka/config/certs/kafka.keystore.jks | log.dirs=/bitnami/kafka/data",
 	},
+	"Bitnami TLS only with SASL": {
+		variables: "KAFKA_CFG_LISTENERS=PLAINTEXT://:1,SASL_SSL://:2 | KAFKA_CERTIFICATE_PASSWORD=p",
+		files:     "/opt/bitnami/kafka/config/certs/kafka.keystore.jks=",
+		want:      "ssl.client.auth=unset | ssl.keystore.password=p",
+	},
 	"Bitnami users without passwords": {
 		variables: "KAFKA_CFG_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2 | KAFKA_CLIENT_USERS=a,b | KAFKA_CLIENT_PASSWORDS=x",
 		finding:   "error: KAFKA_CLIENT_USERS: names 2 users",

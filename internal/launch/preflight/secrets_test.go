@@ -29,7 +29,8 @@ func TestMisplacedSecretsAreNotReported(t *testing.T) {
 		{want: "malformed", file: "ssl.key.password=\ns3cret\\u"},
 		{want: "principal", file: kerberos + "principal=s3cret;"},
 		{want: "keyTab", file: kerberos + "principal=a@B keyTab=s3cret;"},
-		{want: "ClockSkewMs", file: oauth + "unsecuredValidatorAllowableClockSkewMs=s3cret;"},
+		{want: "ClockSkewMs", file: oauth + "unsecuredValidatorAllowableClockSkewMs=s3cret;\n" +
+			"oauthbearer.sasl.server.callback.handler.class=" + config.OAuthUnsecuredClass},
 		{want: "ssl.truststore.location", file: oauth + "ssl.truststore.location=s3cret;\nsasl.oauthbearer.jwks.endpoint.url=https://127.0.0.1:1\n" +
 			"oauthbearer.sasl.server.callback.handler.class=" + config.OAuthValidatorClass},
 		{want: "instead of a path", file: tls + "ssl.keystore.location=-----BEGIN PRIVATE KEY----- s3cret"},
@@ -40,6 +41,7 @@ func TestMisplacedSecretsAreNotReported(t *testing.T) {
 		{want: "does not list", file: "ssl.key.password=a${s3cret:s3cret}" + provider},
 		{want: "name=value", override: "ssl.key.password:s3cret"},
 		{want: "missing line break", variable: "required KAFKA_SSL_KEY_PASSWORD=s3cret"},
+		{want: "would be ignored", file: plain + `PlainLoginModule required user_a="b";` + "\n" + `PLAIN.sasl.jaas.config=PlainLoginModule required user_a="s3cret";`},
 		{want: "mechanism in lower case", file: `listener.name.plaintext.PLAIN.sasl.jaas.config=PlainLoginModule required user_a="s3cret";`},
 	} {
 		if err := os.WriteFile(path, []byte(c.file), 0o600); err != nil {

@@ -95,6 +95,7 @@ func startSecuredCluster(t *testing.T) *securedCluster {
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_SSL,INTERNAL:SASL_PLAINTEXT",
 			"sasl.enabled.mechanisms=GSSAPI,PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER", "listener.name.internal.sasl.enabled.mechanisms=GSSAPI,OAUTHBEARER",
 			"listener.name.internal.oauthbearer.sasl.jaas.config=" + oauthModule + ` required unsecuredLoginStringClaim_sub="broker";`,
+			"listener.name.internal.oauthbearer.sasl.server.callback.handler.class=" + config.OAuthUnsecuredClass,
 			"sasl.kerberos.service.name=kafka", "sasl.kerberos.principal.to.local.rules=RULE:[2:$1-$2](App-.*)s/App-(.*)/$1/g/L,DEFAULT",
 			"ssl.client.auth=required", "ssl.principal.mapping.rules=RULE:^CN=(.*?),OU=Apps$/$1/L,RULE:(?=.*Twice).*/x/,DEFAULT",
 			"ssl.enabled.protocols=TLSv1.3,TLSv1.2,TLSv1.1", "listener.name.ssl.ssl.cipher.suites=TLS_AES_256_GCM_SHA384",

@@ -17,10 +17,12 @@ func TestImportFindsNodesThatWouldRejectEachOther(t *testing.T) {
 		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 		allow.everyone.if.no.acl.found=true`)
 	const dryRun = "import-kraft server.properties --dry-run"
+	const allowed = " --override controller.listener.allow.unauthenticated=true"
+	s.contains(s.fail(dryRun+" --override super.users=User:ANONYMOUS"), "has no authentication", "allow.unauthenticated=true")
 	for _, command := range []string{dryRun, "import-kraft server.properties"} {
-		s.contains(s.fail(command), "would not start", "User:ANONYMOUS is not in super.users", "nothing was changed")
+		s.contains(s.fail(command+allowed), "would not start", "User:ANONYMOUS is not in super.users", "nothing was changed")
 	}
-	s.contains(s.run(dryRun+" --override super.users=User:ANONYMOUS"), "found no error", "has no authentication")
+	s.contains(s.run(dryRun+allowed+" --override super.users=User:ANONYMOUS"), "found no error")
 
 	// The metadata has replicas on other brokers, which a sole voter with these settings locks out.
 	soleVoter := s.expand(" --override super.users=User:ANONYMOUS --override controller.quorum.voters=1@{addr2}")

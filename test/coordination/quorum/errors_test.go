@@ -119,13 +119,18 @@ func TestControllerListenerAdmitsOnlySuperUsers(t *testing.T) {
 	}
 }
 
-func TestUnauthenticatedControllerListenerBesideAnAuthorizerIsReported(t *testing.T) {
+func TestUnauthenticatedControllerListenerBesideAnAuthorizerMustBeAllowed(t *testing.T) {
 	t.Parallel()
 	n := real.NewQuorum(t, 3, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:admin", "keeper.listen=")[0]
-	warnings := []string{"the controller listener CONTROLLER has no authentication", "User:ANONYMOUS is not in super.users"}
-	contains(t, run(t, "check-config "+n.File(t)), append(warnings, "voters:     "+n.Voters)...)
+	for _, command := range []string{"check-config ", "start "} {
+		contains(t, fail(t, command+n.File(t)+" --override controller.listener.allow.unauthenticated=false"),
+			"CONTROLLER has no authentication", "controller.listener.allow.unauthenticated=true", "#changing-the-controller-listener")
+	}
+
+	const warning = "User:ANONYMOUS is not in super.users"
+	contains(t, run(t, "check-config "+n.File(t)), warning, "voters:     "+n.Voters)
 	n.Launch(t)
 	n.AwaitPage(t, "/readyz", "waiting for node 2")
 	contains(t, fail(t, "metadata-quorum describe --status --bootstrap-controller "+n.Controller), "not in super.users")
-	contains(t, n.Output(), warnings...)
+	contains(t, n.Output(), warning)
 }

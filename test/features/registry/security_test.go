@@ -68,7 +68,7 @@ func TestLoginsAreThoseOfTheListener(t *testing.T) {
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512,OAUTHBEARER", plainUsers,
 		oauth+"sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
 		oauth+"sasl.server.callback.handler.class="+config.OAuthValidatorClass, oauth+"sasl.oauthbearer.expected.audience=kafka",
-		oauth+"sasl.oauthbearer.jwks.endpoint.url="+provider.URL+"/keys")...)
+		oauth+"sasl.oauthbearer.jwks.endpoint.url="+provider.URL+"/keys", oauth+"sasl.oauthbearer.expected.issuer="+provider.URL)...)
 	if !strings.HasPrefix(a.url, "https://") {
 		t.Fatalf("registry URL = %s, want https", a.url)
 	}

@@ -24,7 +24,7 @@ func withOAuth(provider *real.OAuthProvider, nextAddress func() string) fixture.
 			"sasl.enabled.mechanisms=OAUTHBEARER", "listener.name.oauth.oauthbearer.sasl.jaas.config="+oauthModule,
 			"listener.name.oauth.oauthbearer.sasl.server.callback.handler.class="+config.OAuthValidatorClass,
 			"sasl.oauthbearer.jwks.endpoint.url="+provider.URL+"/keys", "sasl.oauthbearer.expected.audience=kafka",
-			"sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=200")
+			"sasl.oauthbearer.expected.issuer="+provider.URL, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=200")
 	}
 }
 

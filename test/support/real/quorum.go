@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -67,7 +69,10 @@ func StartNodes(t testing.TB, nodes ...*QuorumNode) {
 	}
 }
 
-// File writes the node's server.properties and returns its path.
+var restrictsClients = regexp.MustCompile(`^authorizer\.class\.name=|SASL_|client\.auth=required`)
+
+// File writes the node's server.properties and returns its path. A test of a cluster whose clients are
+// restricted need not secure the controller listener.
 func (n *QuorumNode) File(t testing.TB) string {
 	t.Helper()
 	var listeners []string
@@ -84,6 +89,10 @@ func (n *QuorumNode) File(t testing.TB) string {
 		if n.Keeper != "" {
 			lines = append(lines, "keeper.listen="+n.Keeper)
 		}
+	}
+	isAlone := n.Roles == "broker,controller" && strings.Count(n.Voters, "@") == 1
+	if !isAlone && slices.ContainsFunc(n.Properties, restrictsClients.MatchString) {
+		lines = append(lines, "controller.listener.allow.unauthenticated=true")
 	}
 	lines = append(append(lines, "listeners="+strings.Join(listeners, ",")), n.Properties...)
 	file := n.Dir + ".properties"
