@@ -125,6 +125,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 		info.Advertised = insideContainer(info.Advertised, report.Config.InterBrokerListener())
 	}
 	greet(out, info, uiURL, restURL)
+	suggestFirstSteps(out, info.Advertised, report.Config.Bool("auto.create.topics.enable"))
 	notifySystemd(logger, "STATUS=serving")
 	notifySystemd(logger, "READY=1")
 
@@ -150,8 +151,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	return failure
 }
 
-// greet says where the broker listens, what it tells clients, and what to type
-// next.
+// greet says where the broker listens, and what it tells clients.
 func greet(out io.Writer, info broker.Info, uiURL, restURL string) {
 	if len(info.Listeners) == 0 {
 		fmt.Fprintf(out, "barnabas: controller %d is ready\n", info.ID)
@@ -186,14 +186,24 @@ func greet(out io.Writer, info broker.Info, uiURL, restURL string) {
 	for _, dir := range info.LogDirs {
 		fmt.Fprintf(out, "  keeps its data in %s\n", dir)
 	}
+}
 
-	if len(info.Advertised) > 0 {
-		address, login := whereToTry(info.Advertised)
-		fmt.Fprintf(out, "try:\n  echo hello | %[1]s produce greetings --bootstrap-server %[2]s%[3]s\n"+
-			"  %[1]s consume greetings --bootstrap-server %[2]s%[3]s\n", programName(os.Args[0]), address, login)
-		if login != "" {
-			fmt.Fprintln(out, "  FILE has a client's security settings, such as the admin.properties that barnabas init wrote.")
-		}
+// suggestFirstSteps prints the commands that send and read a record.
+func suggestFirstSteps(out io.Writer, advertised []config.Listener, createsTopics bool) {
+	if len(advertised) == 0 {
+		return
+	}
+	address, login := whereToTry(advertised)
+	program := programName(os.Args[0])
+
+	fmt.Fprintln(out, "try:")
+	if !createsTopics {
+		fmt.Fprintf(out, "  %s topics create greetings --bootstrap-server %s%s\n", program, address, login)
+	}
+	fmt.Fprintf(out, "  echo hello | %[1]s produce greetings --bootstrap-server %[2]s%[3]s\n"+
+		"  %[1]s consume greetings --bootstrap-server %[2]s%[3]s\n", program, address, login)
+	if login != "" {
+		fmt.Fprintln(out, "  FILE has a client's security settings, such as the admin.properties that barnabas init wrote.")
 	}
 }
 

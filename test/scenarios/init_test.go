@@ -30,3 +30,15 @@ func TestAClusterFromInitServesWithoutAWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestAProducerDoesNotBringADeletedTopicBackOnAClusterFromInit(t *testing.T) {
+	t.Parallel()
+	c := fixture.Init(t, 1)
+	c.CreateTopic("prices", 3, "cleanup.policy=compact")
+	c.Run("topics delete prices")
+	const create = "barnabas topics create --topic prices --bootstrap-server"
+	c.Await("why prices", create)
+
+	c.Fails("produce prices --key k --file "+fixture.PropertiesFile(t, "v"), "does not exist", create)
+	fixture.Lacks(t, c.Run("topics list"), "prices")
+}

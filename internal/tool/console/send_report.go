@@ -174,6 +174,9 @@ func (s *sender) explain(failure sendResult) error {
 		return nil
 	case hasReason:
 		return cli.Wrapf(err, "%s failed: %s", subject, reason)
+	case errors.Is(err, kerr.UnknownTopicOrPartition) && s.to.missing:
+		return cli.Errorf("Topic %s does not exist, and producing has not created it. To create it:\n  %s",
+			s.topic, s.c.Suggest("topics", "create", "--topic", s.topic))
 	case errors.Is(err, kerr.MessageTooLarge) && failure.alone:
 		return cli.Errorf("%s has %d bytes, which with a batch's header is too large for %s of topic %s.", subject, failure.size, limit, s.topic)
 	case errors.Is(err, kerr.MessageTooLarge):

@@ -24,6 +24,9 @@ type cluster struct {
 	// RollByRetention is unset in a cluster from a release before 0.10.0, so that a node that is added
 	// keeps records for as long as the others do.
 	RollByRetention bool `json:"roll_by_retention,omitempty"`
+	// ExplicitTopics turns auto.create.topics.enable off. It is unset in a cluster from a release before
+	// 0.13.0, whose clients may rely on that, and must get the same from every node.
+	ExplicitTopics bool `json:"explicit_topics,omitempty"`
 }
 
 const (
@@ -36,7 +39,7 @@ const (
 )
 
 func newCluster(addresses []address) (cluster, error) {
-	c := cluster{Version: stateVersion, MinISR: 1, EncoderSecret: rand.Text(), RollByRetention: true}
+	c := cluster{Version: stateVersion, MinISR: 1, EncoderSecret: rand.Text(), RollByRetention: true, ExplicitTopics: true}
 	c.NodeCA.Current.Number = 1
 	c.ClientCA.Current.Number = 1
 	if len(addresses) >= replicas {

@@ -56,22 +56,32 @@ func TestNewPropertiesComeWithAReminderOfEditsOnTheMachines(t *testing.T) {
 	}
 }
 
-func TestOnlyANewClusterRollsByRetention(t *testing.T) {
-	const line = "log.roll.by.retention.enable=true"
-	s := newSite(t, "--nodes a,b,c")
-	s.run("--nodes a,b,c,d")
-	s.has("node-1/server.properties", line)
-	s.has("node-4/server.properties", line)
+func TestOnlyANewClusterGetsTheNewerSettings(t *testing.T) {
+	for line, field := range map[string]string{
+		"log.roll.by.retention.enable=true": `"roll_by_retention"`,
+		"auto.create.topics.enable=false":   `"explicit_topics"`,
+	} {
+		s := newSite(t, "--nodes a,b,c")
+		s.run("--nodes a,b,c,d")
+		s.has("node-1/server.properties", line)
+		s.has("node-4/server.properties", line)
 
-	// The files of an earlier release have neither the property nor its field.
-	s = newSite(t, "--nodes a,b,c")
-	for name, content := range s.files() {
-		s.write(name, strings.NewReplacer(line, "", `"roll_by_retention"`, `"other"`).Replace(content))
-	}
-	s.run("--nodes a,b,c,d")
-	for name, content := range s.files() {
-		if strings.Contains(content, "log.roll.by") {
-			t.Errorf("%s of an existing cluster has the property", name)
+		// An earlier release that rewrites the state drops the field.
+		s.write(stateFile, strings.Replace(s.files()[stateFile], field, `"other"`, 1))
+		s.run("--nodes a,b,c,d,e")
+		s.has("node-5/server.properties", line)
+
+		// The files of an earlier release have neither the property nor its field.
+		s = newSite(t, "--nodes a,b,c")
+		for name, content := range s.files() {
+			s.write(name, strings.NewReplacer(line, "", field, `"other"`).Replace(content))
+		}
+		s.run("--nodes a,b,c,d")
+		key, _, _ := strings.Cut(line, "=")
+		for name, content := range s.files() {
+			if strings.Contains(content, key) {
+				t.Errorf("%s of an existing cluster has %s", name, key)
+			}
 		}
 	}
 }

@@ -100,6 +100,11 @@ func (c *cluster) serverProperties(n node) string {
 		t.set("log.roll.by.retention.enable", true)
 	}
 
+	if c.ExplicitTopics {
+		t.section("Otherwise a producer would bring a deleted or mistyped topic into being, with one partition and the default retention.")
+		t.set("auto.create.topics.enable", false)
+	}
+
 	t.section("Let topics reject records that do not fit their schema. No topic does until its configs ask for that.")
 	t.set("schema.validation.enable", true)
 

@@ -121,8 +121,9 @@ func (p *plan) reportCreation(w io.Writer) {
 	p.reportStart(w, p.after.Nodes)
 	p.reportExternal(w)
 
-	fmt.Fprintf(w, "\nOnce every node runs, check the cluster and create a user for an application:\n")
+	fmt.Fprintf(w, "\nOnce every node runs, check the cluster, and create a topic and a user for an application:\n")
 	fmt.Fprintf(w, "  barnabas status %s\n", p.connection())
+	fmt.Fprintf(w, "  barnabas topics create orders %s\n", p.connection())
 	fmt.Fprintf(w, "  barnabas users create app --produce orders --consume orders --group app --out app %s\n", p.connection())
 	fmt.Fprintf(w, "To shorten those options to --profile NAME:\n")
 	fmt.Fprintf(w, "  barnabas profile save NAME --command-config %s\n", quote(p.dir.join(adminFile)))

@@ -86,6 +86,7 @@ func TestTheReadmeLeadsToClientsWithASchema(t *testing.T) {
 	for _, n := range nodes {
 		n.UntilRunning(timeout, "a node that is ready", func() bool { return strings.Contains(n.Output(), "is ready") })
 	}
+	real.Run(t, timeout, laptop.shell(line("barnabas topics create ")))
 	real.Run(t, timeout, laptop.shell(line("barnabas users create ")))
 
 	script, err := filepath.Abs("testdata/app.py")

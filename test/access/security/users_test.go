@@ -68,6 +68,7 @@ func TestOneUsersCreateGivesWorkingSettingsToJavaAndPython(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 3, fixture.With("group.initial.rebalance.delay.ms=0"))
 	w := newWorkstation(t, c)
+	c.CreateTopic("orders", 1)
 	created := w.run("users create app --produce orders --consume orders --group app --profile prod --out app")
 	fixture.Contains(t, created, "Topic orders: Create, Describe, DescribeConfigs, Read, Write", "Group app: Read", "registry.properties")
 

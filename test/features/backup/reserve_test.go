@@ -22,7 +22,7 @@ func TestAClientThatARestoreLetsInCannotCreateItsTopics(t *testing.T) {
 	takeSnapshot(original.User)
 	original.Node(1).Kill()
 
-	restored := fixture.Init(t, 1)
+	restored := fixture.Init(t, 1, fixture.With("auto.create.topics.enable=true"))
 	restored.Run("configs alter --entity-type users --entity-name app --add-config SCRAM-SHA-512=[password=secret]")
 	app := restored.Login("app", "secret")
 	client := app.Client()

@@ -85,7 +85,7 @@ var rejections = map[string]struct {
 	"invalid base64 after a valid record": {422, "records[1]: value: illegal base64"},
 	"object in binary":                    {422, "records[0]: value: expected a string"},
 	"unknown partition":                   {404, "no partition 99"},
-	"unknown topic":                       {404, "does not exist"},
+	"unknown topic":                       {404, "To create it: barnabas topics create"},
 	"unknown field":                       {422, `records[0]: unknown field \"vaule\"`},
 	"truncated JSON":                      {400, "records[1]: invalid JSON"},
 	"webhook body":                        {422, "/raw"},

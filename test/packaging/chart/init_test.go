@@ -165,9 +165,10 @@ func TestAnInstalledChartKeepsItsSecretAndItsOwnSettings(t *testing.T) {
 		}
 	}
 
-	maps.DeleteFunc(secret, func(key, _ string) bool { return key == encoder || key == wait || key == fsync })
+	const creation = "auto.create.topics.enable"
+	maps.DeleteFunc(secret, func(key, _ string) bool { return key == encoder || key == wait || key == fsync || key == creation })
 	settings := podSettings(t, secret, "replicas=3")
-	if settings.Has(encoder) || settings.Has(wait) || settings.String(fsync) != "" {
+	if settings.Has(encoder) || settings.Has(wait) || settings.String(fsync) != "" || !settings.Bool(creation) {
 		t.Error("a Secret with only certificates and passwords changes the settings")
 	}
 }
