@@ -143,6 +143,14 @@ func TestFromMSKWithIAM(t *testing.T) {
 	}
 	to.Fails(create("role", ""), "mirror.aws.role.enable")
 	to.Fails(create("role", `awsRoleArn="other"`), "cannot use the option awsRoleArn")
+	to.Fails(create("keys", keys(secretKey)), "in clear text", "password.encoder.secret")
+	restartWith := func(property string) {
+		node := standby.Node(1)
+		node.Stop()
+		node.Properties = append(node.Properties, property)
+		standby.Start(node)
+	}
+	restartWith(encoderSecret)
 	to.Fails(create("keys", keys("wrong")), "Access denied")
 	fixture.Check(t, expect("logins", msk.logins.Load(), 0))
 
@@ -164,10 +172,7 @@ func TestFromMSKWithIAM(t *testing.T) {
 	promoteLink(to, "keys")
 	awaitValues(to, "keys", "a b")
 
-	node := standby.Node(1)
-	node.Stop()
-	node.Properties = append(node.Properties, "mirror.aws.role.enable=true")
-	standby.Start(node)
-	fixture.Lacks(t, to.Succeeds(create("role", "")), "clear text")
+	restartWith("mirror.aws.role.enable=true")
+	to.Succeeds(create("role", ""))
 	awaitValues(to, "role", "a")
 }

@@ -26,9 +26,11 @@ func TestMain(m *testing.M) { real.Main(m) }
 
 const patience = 2 * time.Minute
 
+const encoderSecret = "password.encoder.secret=s"
+
 var small = []string{"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=1",
 	"share.coordinator.state.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
-	"auto.create.topics.enable=false", "log.cleaner.backoff.ms=100"}
+	"auto.create.topics.enable=false", "log.cleaner.backoff.ms=100", encoderSecret}
 
 func with(properties ...string) []string { return slices.Concat(small, properties) }
 

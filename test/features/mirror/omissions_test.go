@@ -38,7 +38,7 @@ func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 
 	// Without Describe on groups or on the cluster, the source responds as if it had no groups.
 	create := "mirror create --name t --topics t-.* --source " + sourceAddr + " --source-config " + login
-	to.Succeeds("mirror create --name blind --topics other --source "+sourceAddr+" --source-config "+login, "in clear text")
+	to.Succeeds("mirror create --name blind --topics other --source " + sourceAddr + " --source-config " + login)
 	fixture.Check(t, contains(promoteLink(to, "blind"), "groups: the link sees none", "users: they could not be compared",
 		"ACLs: they could not be compared"))
 
@@ -56,7 +56,7 @@ func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 	}
 	to.Succeeds(create+" --acls", list...)
 	to.Fails("mirror status --name t", append(list, "topic t-taken is not mirrored", "delete it here")...)
-	to.Fails("status --output json", `"mirror-topic-skipped"`, `"mirror-topic"`, `"mirror-secrets-unencrypted"`,
+	to.Fails("status --output json", `"mirror-topic-skipped"`, `"mirror-topic"`,
 		"barnabas topics --delete --topic t-taken")
 	fixture.Check(t, contains(promoteLink(to, "t", "--topics t-first"), list...))
 	to.AwaitCommitted("g", "t-first", 1)

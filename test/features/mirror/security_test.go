@@ -26,7 +26,7 @@ func TestSecuredClusters(t *testing.T) {
 		c, b := single(t, "listeners=PLAINTEXT://{addr},SASL_SSL://"+addr, "sasl.enabled.mechanisms=PLAIN",
 			"listener.name.sasl_ssl.plain.sasl.jaas.config="+plainModule+`user_link="`+password+`";`,
 			"ssl.keystore.type=PEM", "ssl.keystore.location="+stores.Server, "listener.name.sasl_ssl.ssl.client.auth=required",
-			"ssl.truststore.type=PEM", "ssl.truststore.location="+stores.Authority, "password.encoder.secret=s",
+			"ssl.truststore.type=PEM", "ssl.truststore.location="+stores.Authority,
 			"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")
 		return c, b, addr
 	}

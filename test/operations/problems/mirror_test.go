@@ -39,7 +39,8 @@ func TestEachProblemOfALinkShowsEverywhereAndClears(t *testing.T) {
 		codes: []string{"mirror-secrets-unencrypted"}, state: "healthy",
 		cause: func(o observer) {
 			source.Produce("t-first", "a=1")
-			o.Run("mirror create --name east --topics t-.* --source " + address + login)
+			o.Run("mirror create --name east --topics t-.* --source " + source.Bootstrap)
+			o.Run("mirror update --name east --source " + address + login)
 		},
 		cure: func(o observer) {
 			o.restart("password.encoder.secret=0123456789abcdef")
