@@ -40,7 +40,8 @@ func newSite(t *testing.T, recording string) *site {
 	s := &site{t, vfs.NewMem(), map[string]string{"process.roles": "broker,controller", "node.id": "1", "log.dirs": "/a,/b",
 		"controller.quorum.voters": "1@a:1,2@b:1,3@c:1", "controller.listener.names": "CONTROLLER",
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS",
-		"listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"}}
+		config.AllowUnauthenticated: "true",
+		"listeners":                 "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"}}
 	files, _ := filepath.Glob("testdata/" + recording + "/*")
 	for _, file := range files {
 		data, err := os.ReadFile(file)
