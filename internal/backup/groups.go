@@ -10,17 +10,19 @@ import (
 	"time"
 
 	"barnabas/internal/cut"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // shareGroupTimeout ends the wait for a group whose state has no leader. Its coordinator may serve others.
 const shareGroupTimeout = 3 * time.Second
 
-func listedGroup(g kmsg.ListGroupsResponseGroup) group {
+func listedGroup(g kadm.ListedGroup) group {
 	if g.ProtocolType == "share" {
 		return group{g.Group, shareGroup}
 	}
@@ -101,9 +103,11 @@ func (r *round) collectGroups(ctx context.Context, wanted func(groupKind) bool) 
 	read := &groupReading{offsets: map[string][]groupOffset{}, stale: map[group]bool{}}
 	r.readZooKeeperGroups(ctx, read)
 
-	groups, failedBrokers := r.listGroups(ctx)
-	for _, err := range failedBrokers {
-		read.listErr = err
+	listed, err := r.o.listGroups(ctx)
+	read.listErr = err
+	groups, failedBrokers := map[group]bool{}, grouplist.Failures(err)
+	for _, g := range listed {
+		groups[listedGroup(g)] = true
 	}
 
 	// No broker lists a group while its coordinator moves.
@@ -147,34 +151,15 @@ func (r *round) collectGroups(ctx context.Context, wanted func(groupKind) bool) 
 	return read
 }
 
-// listGroups asks the leaders of the offsets topic for their groups. failed has the errors by broker, with a negative
-// id for partitions without a leader.
-func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed map[int32]error) {
-	groups, failed = map[group]bool{}, map[int32]error{}
-	coordinators := map[int32]bool{}
-	if t := r.o.Metadata.Topic(topicname.Offsets); t != nil {
+// listGroups asks the leaders of the offsets topic for their groups.
+func (o *Options) listGroups(ctx context.Context) (kadm.ListedGroups, error) {
+	var coordinators []int32
+	if t := o.Metadata.Topic(topicname.Offsets); t != nil {
 		for _, p := range t.Partitions {
-			coordinators[p.Leader] = true
+			coordinators = append(coordinators, max(p.Leader, grouplist.NoLeader))
 		}
 	}
-	for broker := range coordinators {
-		if broker < 0 {
-			failed[broker] = wire.CoordinatorNotAvailable
-			continue
-		}
-		response, err := r.o.Send(ctx, broker, &kmsg.ListGroupsRequest{Version: 4})
-		if err == nil {
-			err = wire.Code(response.(*kmsg.ListGroupsResponse).ErrorCode).Err()
-		}
-		if err != nil {
-			failed[broker] = fmt.Errorf("broker %d: %w", broker, err)
-			continue
-		}
-		for _, g := range response.(*kmsg.ListGroupsResponse).Groups {
-			groups[listedGroup(g)] = true
-		}
-	}
-	return groups, failed
+	return grouplist.OfBrokers(ctx, o.Send, coordinators)
 }
 
 // readGroup fetches a group's offsets from its coordinator, by topic name. It does not fetch from a coordinator that is

@@ -10,11 +10,12 @@ import (
 	"strings"
 
 	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // restoreAccess adds the ACLs, users, quotas and cluster-wide configs. What the new cluster has set stays, such as
@@ -104,25 +105,22 @@ func (r *restorer) addACLs(ctx context.Context, at string, saved []byte) error {
 	return err
 }
 
-// activeGroups returns the sorted names of the restored groups that have members here. It skips brokers that do not
-// respond.
-func (r *restorer) activeGroups(ctx context.Context, c *contents) (names []string) {
+// activeGroups returns the sorted names of the restored groups that have members here. With an error, there may be more.
+func (r *restorer) activeGroups(ctx context.Context, c *contents) (names []string, incomplete error) {
+	restored := c.offsets()
+	if len(restored) == 0 {
+		return nil, nil
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, commandWait)
 	defer cancel()
-	restored := c.offsets()
-	for _, broker := range r.o.Metadata.Cluster().Brokers {
-		response, err := r.o.Send(ctx, broker.ID, &kmsg.ListGroupsRequest{Version: 4})
-		if err != nil {
-			continue
-		}
-		for _, g := range response.(*kmsg.ListGroupsResponse).Groups {
-			if restored[listedGroup(g)] != nil && g.GroupState != "Empty" {
-				names = append(names, g.Group)
-			}
+	listed, incomplete := grouplist.Settle(ctx, func() (kadm.ListedGroups, error) { return r.o.listGroups(ctx) })
+	for _, g := range listed.Sorted() {
+		if restored[listedGroup(g)] != nil && g.State != "Empty" {
+			names = append(names, g.Group)
 		}
 	}
-	slices.Sort(names)
-	return names
+	return names, incomplete
 }
 
 // checkGroupsEmpty rejects a restore if a broker reports members in one of its groups, because such a group would get
@@ -130,8 +128,13 @@ func (r *restorer) activeGroups(ctx context.Context, c *contents) (names []strin
 func (r *restorer) checkGroupsEmpty(ctx context.Context, c *contents) error {
 	const text = "nothing was restored, because a group with members gets no offsets; " +
 		"stop the members of these groups, and repeat the command"
-	if reasons := appendNamed(nil, text, r.activeGroups(ctx, c)); len(reasons) > 0 {
+	active, incomplete := r.activeGroups(ctx, c)
+	if reasons := appendNamed(nil, text, active); len(reasons) > 0 {
 		return errors.New(reasons[0])
+	}
+	if incomplete != nil {
+		return fmt.Errorf("nothing was restored, because it is unknown whether its groups have members here (%v); "+
+			"repeat the command once their coordinators respond", incomplete)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
-	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -121,22 +121,12 @@ func (a *Agent) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, er
 }
 
 // localGroups returns the groups that this broker coordinates, without offsets.
-func (a *Agent) localGroups(ctx context.Context) ([]Group, error) {
-	return listGroups(ctx, a.o.Broker.Local)
-}
-
-// listGroups returns the groups that one broker coordinates, without offsets.
-func listGroups(ctx context.Context, send command.Sender) (groups []Group, err error) {
-	response, err := send(ctx, &kmsg.ListGroupsRequest{Version: 4})
-	if err != nil {
-		return nil, err
-	}
-
-	listed := response.(*kmsg.ListGroupsResponse)
-	for _, g := range listed.Groups {
+func (a *Agent) localGroups(ctx context.Context) (groups []Group, err error) {
+	listed, err := grouplist.OfBroker(ctx, a.o.Broker.Local)
+	for _, g := range listed {
 		groups = append(groups, Group{Name: g.Group, Share: g.ProtocolType == "share"})
 	}
-	return groups, wire.Code(listed.ErrorCode).Err()
+	return groups, err
 }
 
 // editOffsets calls edit with a group's offsets, and stores the changes that concern mirroring or paused

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 )
 
 // originsCommand asks any broker which of its cluster's topics were mirrored, and from where.
@@ -138,13 +138,7 @@ func (m *Manager) statusWith(ctx context.Context, request Request, warnings []st
 }
 
 // joinSome shortens a list for an error message.
-func joinSome(list []string) string {
-	const most = 10
-	if len(list) > most {
-		return fmt.Sprintf("%s; and %d more", strings.Join(list[:most], "; "), len(list)-most)
-	}
-	return strings.Join(list, "; ")
-}
+func joinSome(list []string) string { return prose.Join(list, prose.MostNamed, "; ") }
 
 type namedTopic struct {
 	Name string

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -170,14 +171,8 @@ func (m *Manager) findSharesBeyond(ctx context.Context, ends []Offset, unchecked
 
 func (m *Manager) findSharesBeyondAt(ctx context.Context, send command.Sender, ends []Offset,
 	unchecked map[wire.TopicPartition]bool, reset []string) (list []state.Omission, failure error) {
-	response, err := send(ctx, &kmsg.ListGroupsRequest{Version: 4})
-	if err != nil {
-		return nil, err
-	}
-	listed := response.(*kmsg.ListGroupsResponse)
-	failure = wire.Code(listed.ErrorCode).Err()
-
-	for _, g := range listed.Groups {
+	listed, failure := grouplist.OfBroker(ctx, send)
+	for _, g := range listed {
 		if g.ProtocolType != "share" {
 			continue
 		}

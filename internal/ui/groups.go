@@ -10,7 +10,7 @@ import (
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/zk/znode"
 )
 
@@ -51,8 +51,8 @@ func getGroups(r *request) (any, error) {
 	// Without a quorum, the client would retry for as long as it may.
 	listing, cancel := r.detail()
 	defer cancel()
-	listed, warning := r.admin.ListGroups(listing.ctx)
-	if warning != nil && !cli.PartialFailure(warning) {
+	listed, warning := operation.ListGroups(listing.ctx, r.kafka)
+	if warning != nil && !grouplist.IsPartial(warning) && !errors.Is(warning, operation.ErrUnverified) {
 		return nil, warning
 	}
 

@@ -4,84 +4,32 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
 	"barnabas/internal/mirror"
-	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/sys/semaphore"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // concurrentGroups is how many groups are read at once.
 const concurrentGroups = 64
 
-type listedGroup struct {
-	kmsg.ListGroupsResponseGroup
-	coordinator int32
-}
-
 // listGroups returns the source's groups with their coordinators. With an error it may return some.
-func (s *source) listGroups(ctx context.Context) (groups []listedGroup, err error) {
+func (s *source) listGroups(ctx context.Context) ([]kadm.ListedGroup, error) {
 	served, err := s.serves(ctx, kmsg.ListGroups)
 	if !served { // the link then says that it sees no groups
 		return nil, err
 	}
-	seen := map[string]bool{} // a group that moves has two coordinators
-	for _, shard := range s.askForGroups(ctx) {
-		if err = cmp.Or(err, shard.Err); shard.Err != nil {
-			continue
-		}
-		response := shard.Resp.(*kmsg.ListGroupsResponse)
-		err = cmp.Or(err, sourceError(response.ErrorCode))
-		for _, g := range response.Groups {
-			if !seen[g.Group] {
-				seen[g.Group] = true
-				groups = append(groups, listedGroup{g, shard.Meta.NodeID})
-			}
-		}
-	}
-	return groups, err
-}
 
-// askForGroups sends ListGroups to all brokers. If some but not all fail, it asks again, and only the leaders
-// of the offsets topic, because a cluster lists a crashed broker long after its groups have moved. It keeps
-// the first responses if one of those leaders is unknown or has failed.
-func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
-	all := s.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest())
-	failed := map[int32]bool{}
-	for _, shard := range all {
-		if shard.Err != nil {
-			failed[shard.Meta.NodeID] = true
-		}
-	}
-	if len(failed) == 0 || len(failed) == len(all) {
-		return all
-	}
-
-	_, topics, _ := s.Topics(ctx, []string{topicname.Offsets}) // if this fails, the first responses are kept
-	var coordinators []int32
-	for _, at := range topics[topicname.Offsets].Partitions {
-		if at.Node < 0 || failed[at.Node] {
-			return all
-		}
-		coordinators = append(coordinators, at.Node)
-	}
-	if len(coordinators) == 0 {
-		return all
-	}
-
-	// The first responses may be from before the groups moved.
-	var again []kgo.ResponseShard
-	slices.Sort(coordinators)
-	for _, node := range slices.Compact(coordinators) {
-		response, err := s.Broker(int(node)).Request(ctx, kmsg.NewPtrListGroupsRequest())
-		again = append(again, kgo.ResponseShard{Meta: kgo.BrokerMetadata{NodeID: node}, Resp: response, Err: err})
-	}
-	return again
+	describe := func() (*kmsg.MetadataResponse, error) { return grouplist.OffsetsRequest().RequestWith(ctx, s) }
+	listed, err := grouplist.OfCluster(ctx, describe, func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+		return s.Broker(int(broker)).RetriableRequest(ctx, r)
+	})
+	return listed.Sorted(), err
 }
 
 // Groups returns the source's groups with their offsets. It reads consumer groups in batches, and then asks
@@ -108,7 +56,7 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 			g.Name, g.Share = entry.Group, entry.ProtocolType == "share"
 			send := s.Request
 			if g.Share { // kgo would keep to a crashed coordinator for as long as the source lists it
-				send = s.Broker(int(entry.coordinator)).Request
+				send = s.Broker(int(entry.Coordinator)).Request
 			}
 
 			offsets, err := mirror.FetchOffsets(ctx, send, g.Name, g.Share)
@@ -134,12 +82,12 @@ func (s *source) Consumers(ctx context.Context) (map[string]string, error) {
 	}
 	consumers := map[string]string{}
 	for _, g := range listed {
-		if g.GroupState == "" { // before version 4 of ListGroups
-			if g.GroupState, err = s.stateOf(ctx, g.Group); err != nil {
+		if g.State == "" { // before version 4 of ListGroups
+			if g.State, err = s.stateOf(ctx, g.Group); err != nil {
 				return nil, fmt.Errorf("describing group %s at the source: %w", g.Group, err)
 			}
 		}
-		if g.GroupState == "Empty" || g.GroupState == "Dead" {
+		if g.State == "Empty" || g.State == "Dead" {
 			continue
 		}
 		topics, err := s.consumedBy(ctx, g)
@@ -150,7 +98,7 @@ func (s *source) Consumers(ctx context.Context) (map[string]string, error) {
 			consumers[topic] = g.Group
 		}
 	}
-	return consumers, s.checkCoordinators(ctx)
+	return consumers, nil
 }
 
 // stateOf returns a group's state, or Empty if the source does not serve DescribeGroups. Only its commits
@@ -167,23 +115,11 @@ func (s *source) stateOf(ctx context.Context, group string) (string, error) {
 	return response.Groups[0].State, sourceError(response.Groups[0].ErrorCode)
 }
 
-// checkCoordinators fails if a partition of the offsets topic has no leader, since its groups would be missing
-// from the list. That shows only if the link may describe the offsets topic.
-func (s *source) checkCoordinators(ctx context.Context) error {
-	_, topics, err := s.Topics(ctx, []string{topicname.Offsets})
-	for index, at := range topics[topicname.Offsets].Partitions {
-		if at.Node < 0 {
-			return fmt.Errorf("%s-%d has no leader at the source", topicname.Offsets, index)
-		}
-	}
-	return err
-}
-
 // consumedBy returns the topics of a stable consumer group: its members' subscriptions in the classic
 // protocol, and their assignments in the consumer protocol. For any other group, including a share group, it
 // returns the topics in which the group has offsets. A topic may appear more than once.
-func (s *source) consumedBy(ctx context.Context, g listedGroup) (topics []string, err error) {
-	kind, stable := strings.ToLower(cmp.Or(g.GroupType, "classic")), g.GroupState == "Stable"
+func (s *source) consumedBy(ctx context.Context, g kadm.ListedGroup) (topics []string, err error) {
+	kind, stable := strings.ToLower(cmp.Or(g.GroupType, "classic")), g.State == "Stable"
 	switch {
 	case stable && kind == "classic" && g.ProtocolType == "consumer":
 		response, err := (&kmsg.DescribeGroupsRequest{Groups: []string{g.Group}}).RequestWith(ctx, s)

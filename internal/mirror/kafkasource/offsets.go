@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/wire"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -22,13 +23,13 @@ const (
 // fetchInBatches asks each coordinator for many consumer groups at once. The result lacks the groups
 // for which that fails in any way. After a failed request, it skips that coordinator's remaining groups too.
 // Asking for them one by one then finds their coordinator, or the error.
-func (s *source) fetchInBatches(ctx context.Context, listed []listedGroup) map[string][]mirror.Offset {
+func (s *source) fetchInBatches(ctx context.Context, listed []kadm.ListedGroup) map[string][]mirror.Offset {
 	byCoordinator := map[int32][]kmsg.OffsetFetchRequestGroup{}
 	for _, g := range listed {
 		if g.ProtocolType != "share" {
 			entry := kmsg.NewOffsetFetchRequestGroup()
 			entry.Group = g.Group
-			byCoordinator[g.coordinator] = append(byCoordinator[g.coordinator], entry)
+			byCoordinator[g.Coordinator] = append(byCoordinator[g.Coordinator], entry)
 		}
 	}
 	found := map[string][]mirror.Offset{}

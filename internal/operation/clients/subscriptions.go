@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
-	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/prose"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,80 +34,38 @@ type subscriptions struct {
 
 func findSubscriptions(ctx context.Context, k *kgo.Client, timeout time.Duration) subscriptions {
 	all := subscriptions{topics: map[string]bool{}}
-	metadata, err := readMetadata(ctx, k, topicname.Offsets)
-	if err != nil {
-		all.doubts = []string{fmt.Sprintf("the groups' coordinators are unknown: %v", err)}
-		return all
+	at := func(broker int32) *coordinator {
+		return &coordinator{broker: k.Broker(int(broker)), timeout: timeout, topics: map[string]bool{}}
 	}
-	if err := checkCoordinators(ctx, k, metadata); err != nil {
+
+	// With Describe on the cluster, the list also has the groups that the caller may not describe.
+	listed, err := operation.ListGroupsThrough(ctx, k, func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+		return at(broker).Request(ctx, r)
+	})
+	if err != nil {
 		all.doubts = append(all.doubts, fmt.Sprintf("a group may subscribe to it: %v", err))
 	}
 
-	expected := placementOf(metadata)
-	found, errs := operation.AskAll(expected.brokers, func(broker int32) (map[string]bool, error) {
-		c := coordinator{broker: k.Broker(int(broker)), timeout: timeout, topics: map[string]bool{}}
-		if err := c.readGroups(ctx); err != nil {
-			return c.topics, err
+	active := map[int32][]kadm.ListedGroup{}
+	for _, g := range listed.Sorted() {
+		if g.State != "Empty" && g.State != "Dead" {
+			active[g.Coordinator] = append(active[g.Coordinator], g)
 		}
-		return c.topics, c.checkPlacement(ctx, expected)
+	}
+	brokers := slices.Sorted(maps.Keys(active))
+	found, errs := operation.AskAll(brokers, func(broker int32) (map[string]bool, error) {
+		c := at(broker)
+		err := c.readGroups(ctx, active[broker])
+		return c.topics, err
 	})
 
-	for i, broker := range expected.brokers {
+	for i, broker := range brokers {
 		maps.Copy(all.topics, found[i])
 		if errs[i] != nil {
 			all.doubts = append(all.doubts, fmt.Sprintf("a group of coordinator %d may subscribe to it: %v", broker, errs[i]))
 		}
 	}
 	return all
-}
-
-// placement is what decides which broker coordinates a group.
-type placement struct {
-	brokers []int32         // the live ones
-	epochs  map[int32]int32 // the leader epoch of each partition of the offsets topic, if the caller may describe that
-}
-
-func placementOf(offsets *kmsg.MetadataResponse) placement {
-	p := placement{epochs: map[int32]int32{}}
-	for _, b := range offsets.Brokers {
-		p.brokers = append(p.brokers, b.NodeID)
-	}
-	slices.Sort(p.brokers)
-
-	for _, partition := range offsets.Topics[0].Partitions {
-		p.epochs[partition.Partition] = partition.LeaderEpoch
-	}
-	return p
-}
-
-// checkCoordinators returns an error unless each group has a live coordinator.
-func checkCoordinators(ctx context.Context, k *kgo.Client, offsets *kmsg.MetadataResponse) error {
-	switch err := kerr.ErrorForCode(offsets.Topics[0].ErrorCode); {
-	case errors.Is(err, kerr.UnknownTopicOrPartition): // the cluster has never had a group
-		return nil
-	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return checkAllBrokersAreUp(ctx, k)
-	case err != nil:
-		return err
-	}
-
-	for _, p := range offsets.Topics[0].Partitions {
-		if !isLive(offsets.Brokers, p.Leader) {
-			return errors.New("some groups have no coordinator")
-		}
-	}
-	return nil
-}
-
-// checkAllBrokersAreUp is for a caller that cannot see which brokers are coordinators.
-func checkAllBrokersAreUp(ctx context.Context, k *kgo.Client) error {
-	brokers, err := operation.AllBrokers(ctx, k)
-	for _, b := range brokers {
-		if b.IsFenced {
-			return fmt.Errorf("broker %d is down, and it takes Describe on %s to tell whether its groups have a coordinator", b.NodeID, topicname.Offsets)
-		}
-	}
-	return err
 }
 
 // coordinator collects the subscriptions of one broker's groups.
@@ -131,22 +89,11 @@ func (c *coordinator) Request(ctx context.Context, r kmsg.Request) (kmsg.Respons
 }
 
 // readGroups fills in topics. The error says why some may be missing.
-func (c *coordinator) readGroups(ctx context.Context) error {
-	// With Describe on the cluster, the list also has the groups that the caller may not describe.
-	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c)
-	if err != nil {
-		return err
-	}
-	if err := kerr.ErrorForCode(listed.ErrorCode); err != nil {
-		return err
-	}
-
+func (c *coordinator) readGroups(ctx context.Context, groups []kadm.ListedGroup) error {
 	byType := map[string][]string{}
-	for _, g := range listed.Groups {
-		if g.GroupState != "Empty" && g.GroupState != "Dead" {
-			kind := strings.ToLower(g.GroupType)
-			byType[kind] = append(byType[kind], g.Group)
-		}
+	for _, g := range groups {
+		kind := strings.ToLower(g.GroupType)
+		byType[kind] = append(byType[kind], g.Group)
 	}
 	for kind, names := range byType {
 		if err := c.readAll(ctx, kind, names); err != nil {
@@ -166,19 +113,6 @@ func (c *coordinator) readGroups(ctx context.Context) error {
 		}
 	}
 	return c.doubt
-}
-
-// checkPlacement returns an error if the broker has another view of the coordinators. A group may then have moved
-// while they were asked, or to a broker that was not, and so be in nobody's list.
-func (c *coordinator) checkPlacement(ctx context.Context, expected placement) error {
-	offsets, err := readMetadataAt(ctx, c, topicname.Offsets)
-	if err != nil {
-		return err
-	}
-	if seen := placementOf(offsets); !slices.Equal(seen.brokers, expected.brokers) || !maps.Equal(seen.epochs, expected.epochs) {
-		return errors.New("the coordinators are changing")
-	}
-	return nil
 }
 
 func (c *coordinator) readAll(ctx context.Context, kind string, names []string) error {

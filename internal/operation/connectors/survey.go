@@ -12,9 +12,10 @@ import (
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -63,13 +64,7 @@ func takeSurvey(ctx context.Context, k *kgo.Client) (*survey, error) {
 		}
 	}
 
-	requests := map[int32]kmsg.Request{}
-	for _, b := range metadata.Brokers {
-		requests[b.NodeID] = kmsg.NewPtrListGroupsRequest()
-	}
-	for broker, response := range s.ask(ctx, requests) {
-		s.addGroups(broker, response.(*kmsg.ListGroupsResponse))
-	}
+	s.listGroups(ctx, metadata.Brokers)
 	return s, ctx.Err()
 }
 
@@ -89,16 +84,41 @@ func SeesConnect(ctx context.Context, k *kgo.Client) (bool, error) {
 	return len(s.workerGroups) > 0 || slices.ContainsFunc(s.topics, isStatusTopic), nil
 }
 
-func (s *survey) addGroups(broker int32, response *kmsg.ListGroupsResponse) {
-	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-		s.gaps = append(s.gaps, fmt.Sprintf("Broker %d cannot list its groups (%s).", broker, kerr.TypedErrorForCode(response.ErrorCode).Message))
+// listGroups asks every broker, also those that coordinate nothing, so that no later request waits for a silent one.
+func (s *survey) listGroups(ctx context.Context, brokers []kmsg.MetadataResponseBroker) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+
+	var ids []int32
+	for _, b := range brokers {
+		ids = append(ids, b.NodeID)
 	}
-	for _, g := range response.Groups {
+	listed, incomplete := grouplist.OfBrokers(ctx, s.send, ids)
+	for broker, err := range grouplist.Failures(incomplete) {
+		if code, hasResponded := errors.AsType[wire.Code](err); hasResponded {
+			s.gaps = append(s.gaps, fmt.Sprintf("Broker %d cannot list its groups (%s).", broker, code.String()))
+		} else {
+			s.noteSilence(broker, err)
+		}
+	}
+
+	for _, g := range listed.Sorted() {
 		if g.ProtocolType == "connect" {
-			s.workerGroups[broker] = append(s.workerGroups[broker], g.Group)
+			s.workerGroups[g.Coordinator] = append(s.workerGroups[g.Coordinator], g.Group)
 		} else if (groups.Kind{Protocol: g.ProtocolType}).Consumes() {
 			s.consumerGroups[g.Group] = true
 		}
+	}
+}
+
+func (s *survey) send(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+	return s.client.Broker(int(broker)).RetriableRequest(ctx, r)
+}
+
+func (s *survey) noteSilence(broker int32, err error) {
+	s.silent[broker] = fmt.Errorf("broker %d did not respond: %v", broker, err)
+	if errors.Is(err, context.DeadlineExceeded) {
+		s.silent[broker] = fmt.Errorf("broker %d did not respond within %v", broker, brokerTimeout)
 	}
 }
 
@@ -107,19 +127,14 @@ func (s *survey) ask(ctx context.Context, requests map[int32]kmsg.Request) map[i
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	brokers := slices.DeleteFunc(slices.Collect(maps.Keys(requests)), func(id int32) bool { return s.silent[id] != nil })
-	results, errs := operation.AskAll(brokers, func(id int32) (kmsg.Response, error) {
-		return s.client.Broker(int(id)).RetriableRequest(ctx, requests[id])
-	})
+	results, errs := operation.AskAll(brokers, func(id int32) (kmsg.Response, error) { return s.send(ctx, id, requests[id]) })
 
 	responses := map[int32]kmsg.Response{}
 	for i, id := range brokers {
-		switch {
-		case errs[i] == nil:
+		if errs[i] != nil {
+			s.noteSilence(id, errs[i])
+		} else {
 			responses[id] = results[i]
-		case errors.Is(errs[i], context.DeadlineExceeded):
-			s.silent[id] = fmt.Errorf("broker %d did not respond within %v", id, brokerTimeout)
-		default:
-			s.silent[id] = fmt.Errorf("broker %d did not respond: %v", id, errs[i])
 		}
 	}
 	return responses

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 
 	"barnabas/internal/operation"
@@ -33,16 +34,17 @@ func Delete(ctx context.Context, k *kgo.Client, names ...string) (failed map[str
 
 // PreviewDelete returns what Delete would, except for a lack of authorization, and changes nothing.
 func PreviewDelete(ctx context.Context, k *kgo.Client, names ...string) (failed map[string]error, err error) {
-	listed, err := kadm.NewClient(k).ListGroups(ctx)
-	if err != nil {
-		return nil, err
+	listed, incomplete := operation.ListGroups(ctx, k)
+	if listed == nil {
+		return nil, incomplete
 	}
+
 	failed = map[string]error{}
 	for _, name := range names {
 		g, exists := listed[name]
 		switch {
 		case !exists:
-			failed[name] = kerr.GroupIDNotFound
+			failed[name] = cmp.Or[error](incomplete, kerr.GroupIDNotFound)
 		case IsActive(g.State):
 			failed[name] = kerr.NonEmptyGroup
 		}

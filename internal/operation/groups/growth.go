@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,9 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
-	"barnabas/internal/protocol/topicname"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,7 +53,7 @@ func FindReaders(ctx context.Context, k *kgo.Client) (byTopic map[string][]strin
 	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 
-	listed, incomplete := kadm.NewClient(k).ListGroups(ctx)
+	listed, incomplete := operation.ListGroups(ctx, k)
 	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return IsShare(listed[name]) })
 
 	byTopic = map[string][]string{}
@@ -74,14 +71,8 @@ func FindReaders(ctx context.Context, k *kgo.Client) (byTopic map[string][]strin
 	return byTopic, incomplete
 }
 
-// checkListing finds the reasons for which ListGroups omits groups without an error.
+// checkListing returns an error if ListGroups omits the groups that the caller may not describe.
 func checkListing(ctx context.Context, k *kgo.Client) error {
-	for _, t := range knownTopics(ctx, k, []string{topicname.Offsets}) {
-		if slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }) {
-			return errors.New("some groups have no coordinator")
-		}
-	}
-
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true
 	response, err := request.RequestWith(ctx, k)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -154,12 +155,11 @@ func (c *Command) LookUp(ctx context.Context, before []string, find func(context
 // ClusterNames returns the cluster's topics or groups, or nil after an error.
 func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) []string {
 	return c.LookUp(ctx, before, func(ctx context.Context, k *kgo.Client) []string {
-		admin := kadm.NewClient(k)
 		if o.Group {
-			groups, _ := admin.ListGroups(ctx) // a partial list is enough
+			groups, _ := operation.ListGroups(ctx, k) // a partial list is enough
 			return groups.Groups()
 		}
-		topics, _ := admin.ListTopicsWithInternal(ctx)
+		topics, _ := kadm.NewClient(k).ListTopicsWithInternal(ctx)
 		return topics.Names()
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/security/oauth"
 	"barnabas/internal/zk/jute"
 
@@ -82,7 +83,7 @@ func ErrorText(err error) string {
 	var many config.Errors
 	var whole *ScriptError
 	switch {
-	case errors.As(err, &whole), errors.Is(err, oauth.ErrTokenRequest):
+	case errors.As(err, &whole), errors.Is(err, oauth.ErrTokenRequest), errors.As(err, new(*grouplist.IncompleteError)):
 		return err.Error()
 	case errors.As(err, &said):
 		return said.Error()

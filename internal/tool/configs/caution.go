@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -39,8 +39,8 @@ func (a alteration) findWarnings(c *cli.Call, k *kgo.Client) (warnings []string)
 		}
 	case "groups":
 		// A group is often configured before its first use, so only a near miss is suspect.
-		groups, _ := kadm.NewClient(k).ListGroups(ctx)
-		if question := cli.DidYouMean(a.name, groups.Groups()); question != "" {
+		groups, incomplete := operation.ListGroups(ctx, k)
+		if question := cli.DidYouMean(a.name, groups.Groups()); question != "" && incomplete == nil {
 			warnings = append(warnings, fmt.Sprintf("group %q does not exist.%s", a.name, question))
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // configurableGroups returns the groups that exist or have configs.
 func configurableGroups(c *cli.Call, client *kgo.Client) ([]string, error) {
-	listed, err := kadm.NewClient(client).ListGroups(c.Context)
+	listed, err := c.ListGroups(c.Context, client)
 	if err != nil {
 		return nil, err
 	}

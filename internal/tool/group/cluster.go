@@ -1,10 +1,15 @@
 package group
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
+	"barnabas/internal/operation"
+	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
@@ -18,10 +23,30 @@ import (
 type cluster struct {
 	*kadm.Client
 	kafka *kgo.Client
+	// incomplete is where listGroups leaves the error that ends the command once it has printed the groups that it has.
+	incomplete *error
 }
 
 func withCluster(c *cli.Call, f func(cluster) error) error {
-	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error { return f(cluster{admin, k}) })
+	var incomplete error
+	err := c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error { return f(cluster{admin, k, &incomplete}) })
+	if incomplete != nil && errors.Is(err, cli.ErrReported) { // the other error has been printed
+		return incomplete
+	}
+	return cmp.Or(err, incomplete)
+}
+
+// listGroups returns the groups that isWanted selects, or all for nil, for a command that works on all of them.
+// If some may be missing, the command fails. One that prints text still prints the others first.
+func (admin cluster) listGroups(ctx context.Context, c *cli.Call, isWanted func(kadm.ListedGroup) bool, states ...string) (kadm.ListedGroups, error) {
+	listed, err := c.ListGroups(ctx, admin.kafka, states...)
+	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool { return isWanted != nil && !isWanted(g) })
+
+	if grouplist.IsPartial(err) && c.Args.Count("list", "describe") > 0 && !c.JSON {
+		*admin.incomplete = err
+		return listed, nil
+	}
+	return listed, err
 }
 
 // nearestGroup returns cli.DidYouMean for a group.
@@ -29,7 +54,7 @@ func nearestGroup(c *cli.Call, admin cluster, name string) string {
 	if c.Script {
 		return ""
 	}
-	listed, _ := admin.ListGroups(c.Context) // a suggestion is optional
+	listed, _ := operation.ListGroups(c.Context, admin.kafka) // a suggestion is optional
 	return cli.DidYouMean(name, listed.Groups())
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // ConsumerGroupsCommand is kafka-consumer-groups
@@ -220,9 +222,9 @@ func listFilters(c *cli.Call) (states, types []string, err error) {
 }
 
 func listGroups(c *cli.Call, admin cluster, states, types []string) error {
-	listed, incomplete := admin.ListGroups(c.Context, states...)
-	if incomplete != nil && (c.JSON || !cli.PartialFailure(incomplete)) {
-		return incomplete
+	listed, err := admin.listGroups(c.Context, c, nil, states...)
+	if err != nil {
+		return err
 	}
 
 	type group struct {
@@ -271,7 +273,7 @@ func listGroups(c *cli.Call, admin cluster, states, types []string) error {
 	for _, g := range groups {
 		row(c.Escape(g.Group), g.Type, g.State)
 	}
-	return incomplete
+	return nil
 }
 
 // groupNames are those of --group, or all.
@@ -279,9 +281,6 @@ func groupNames(c *cli.Call, admin cluster) ([]string, error) {
 	if !c.Args.Has("all-groups") {
 		return c.Args.All("group"), nil
 	}
-	listed, err := admin.ListGroups(c.Context)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(listed.Groups(), func(name string) bool { return groups.IsShare(listed[name]) || groups.IsStreams(listed[name]) }), nil
+	listed, err := admin.listGroups(c.Context, c, func(g kadm.ListedGroup) bool { return !groups.IsShare(g) && !groups.IsStreams(g) })
+	return listed.Groups(), err
 }

@@ -41,7 +41,7 @@ func describeAnyGroups(c *cli.Call, admin cluster) error {
 		return describeEach(c, admin, c.Args.All("group"), describeAny)
 	}
 
-	listed, err := admin.ListGroups(c.Context)
+	listed, err := admin.listGroups(c.Context, c, nil)
 	if err != nil {
 		return err
 	}

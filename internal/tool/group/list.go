@@ -19,16 +19,15 @@ func listAllGroups(c *cli.Call) error {
 	}
 
 	return withCluster(c, func(admin cluster) error {
-		listed, err := admin.ListGroups(c.Context)
+		listed, err := admin.listGroups(c.Context, c, func(g kadm.ListedGroup) bool { return isSelected(c.Args, g) })
 		if err != nil {
 			return err
 		}
 
-		selected := slices.DeleteFunc(listed.Sorted(), func(g kadm.ListedGroup) bool { return !isSelected(c.Args, g) })
 		if c.Args.Has("long") {
-			return printLongList(c, admin, selected)
+			return printLongList(c, admin, listed.Sorted())
 		}
-		return printShortList(c, selected)
+		return printShortList(c, listed.Sorted())
 	})
 }
 

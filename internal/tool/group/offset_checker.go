@@ -171,7 +171,7 @@ func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (repor
 			return nil, nil, err
 		}
 		defer k.Close()
-		admin = cluster{kadm.NewClient(k), k}
+		admin = cluster{Client: kadm.NewClient(k), kafka: k}
 		if ends, err = admin.ListEndOffsets(ctx, topics...); err != nil && !cli.PartialFailure(err) {
 			return nil, nil, err
 		}

@@ -199,13 +199,7 @@ func runShareGroups(c *cli.Call) error {
 func shareGroupsIn(c *cli.Call, admin cluster, states []string) (kadm.ListedGroups, error) {
 	ctx, cancel := shareTimeout(c)
 	defer cancel()
-	listed, err := admin.ListGroups(ctx, states...)
-	for name, g := range listed {
-		if !groups.IsShare(g) {
-			delete(listed, name)
-		}
-	}
-	return listed, err
+	return admin.listGroups(ctx, c, groups.IsShare, states...)
 }
 
 func listShareGroups(c *cli.Call, admin cluster) error {

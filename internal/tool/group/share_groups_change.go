@@ -29,9 +29,9 @@ func shareStepTime(c *cli.Call) time.Duration {
 
 // deleteShareGroups checks the type of each group first: DeleteGroups takes any.
 func deleteShareGroups(c *cli.Call, admin cluster, names []string) error {
-	shares, err := shareGroupsIn(c, admin, nil)
-	if err != nil {
-		return err
+	shares, incomplete := shareGroupsIn(c, admin, nil)
+	if incomplete != nil && len(listedAmong(names, shares)) < len(names) { // a dead broker does not matter if all were found
+		return incomplete
 	}
 
 	noteGroupDeletion(c, admin, listedAmong(names, shares))
@@ -55,6 +55,7 @@ func deleteShareGroups(c *cli.Call, admin cluster, names []string) error {
 		}
 	}
 
+	var err error
 	quoted := "'" + strings.Join(done, "', '") + "'"
 	printFailures(c, "share group", "", failed)
 	switch {

@@ -10,8 +10,6 @@ import (
 
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // StreamsGroupsCommand is kafka-streams-groups (org.apache.kafka.tools.streams.StreamsGroupCommand).
@@ -155,7 +153,7 @@ func runStreamsGroups(c *cli.Call) error {
 
 		names := c.Args.All("group")
 		if c.Args.Has("all-groups") {
-			listed, err := t.listed()
+			listed, err := admin.listGroups(c.Context, c, groups.IsStreams)
 			if err != nil {
 				return err
 			}
@@ -178,16 +176,6 @@ func runStreamsGroups(c *cli.Call) error {
 	})
 }
 
-func (t streamsTool) listed(states ...string) (kadm.ListedGroups, error) {
-	listed, err := t.admin.ListGroups(t.Context, states...)
-	for name, g := range listed {
-		if !groups.IsStreams(g) {
-			delete(listed, name)
-		}
-	}
-	return listed, err
-}
-
 // find describes a group within --timeout.
 func (t streamsTool) find(name string) (g *groups.StreamsGroup, err error) {
 	millis, _ := cli.Atoi(t.Args.Text("timeout")) // the command has checked it
@@ -204,7 +192,7 @@ func (t streamsTool) list() error {
 			return badStates(t.Args.Text("state"), streamsStates)
 		}
 	}
-	listed, err := t.listed(states...)
+	listed, err := t.admin.listGroups(t.Context, t.Call, groups.IsStreams, states...)
 	if err != nil {
 		return err
 	}
