@@ -3,7 +3,6 @@ package declare
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -254,25 +254,17 @@ func (c Cluster) groups(ctx context.Context, names []string) (map[string]map[str
 type configEntry = kmsg.DescribeConfigsResponseResourceConfig
 
 func (c Cluster) describe(ctx context.Context, kind kmsg.ConfigResourceType, names []string) (map[string][]configEntry, error) {
+	var resources []configs.Resource
+	for _, name := range names {
+		resources = append(resources, configs.Resource{Type: kind, Name: name})
+	}
+
 	described := map[string][]configEntry{}
-	for batch := range slices.Chunk(names, batchSize) {
-		request := kmsg.NewPtrDescribeConfigsRequest()
-		for _, name := range batch {
-			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
+	for i, d := range configs.DescribeMany(ctx, c.Kafka, resources, configs.Query{}) {
+		if d.Err != nil {
+			return nil, fmt.Errorf("describing the config of %q: %w", names[i], d.Err)
 		}
-		response, err := request.RequestWith(ctx, c.Kafka)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range response.Resources {
-			if err := operation.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil {
-				return nil, fmt.Errorf("describing the config of %q: %w", r.ResourceName, err)
-			}
-			described[r.ResourceName] = r.Configs
-		}
-		if len(response.Resources) != len(batch) {
-			return nil, errors.New("the brokers described only some of the configs")
-		}
+		described[names[i]] = d.Configs
 	}
 	return described, nil
 }

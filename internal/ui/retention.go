@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"barnabas/internal/operation/topics"
 )
 
 // retention is how long a topic keeps its records.
@@ -30,47 +30,29 @@ func (r *retention) sortKey() int64 {
 
 // addRetention sets Retention and Validation with one request, in those rows whose configs may be described.
 func (r *request) addRetention(rows ...*topicRow) {
-	var request kmsg.DescribeConfigsRequest
-	byName := map[string]*topicRow{}
+	var names []string
 	for _, row := range rows {
 		if !deniesConfigs(row.meta) {
-			byName[row.Name] = row
-			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: row.Name,
-				ConfigNames: append([]string{"cleanup.policy", "retention.ms", "retention.bytes"}, validationKeys...),
-			})
+			names = append(names, row.Name)
 		}
-	}
-	if len(byName) == 0 {
-		return
 	}
 
 	r, cancel := r.detail()
 	defer cancel()
-	response, err := request.RequestWith(r.ctx, r.anyBroker())
-	if err != nil {
-		return
-	}
-	for _, resource := range response.Resources {
-		if row := byName[resource.ResourceName]; row != nil && resource.ErrorCode == 0 {
-			row.Retention = parseRetention(resource.Configs)
-			row.Validation = parseValidation(resource.Configs)
+	keys := append([]string{"cleanup.policy", "retention.ms", "retention.bytes"}, validationKeys...)
+	known := topics.KnownConfigs(r.ctx, r.anyBroker(), names, keys...)
+	for _, row := range rows {
+		if values, ok := known[row.Name]; ok {
+			row.Retention, row.Validation = parseRetention(values), parseValidation(values)
 		}
 	}
 }
 
 // parseRetention returns nil if a config is missing or invalid.
-func parseRetention(configs []kmsg.DescribeConfigsResponseResourceConfig) *retention {
-	values := map[string]string{}
-	for _, c := range configs {
-		if c.Value != nil {
-			values[c.Name] = strings.TrimSpace(*c.Value)
-		}
-	}
-
+func parseRetention(values map[string]string) *retention {
 	policy, hasPolicy := values["cleanup.policy"]
-	ms, errMs := strconv.ParseInt(values["retention.ms"], 10, 64)
-	bytes, errBytes := strconv.ParseInt(values["retention.bytes"], 10, 64)
+	ms, errMs := strconv.ParseInt(strings.TrimSpace(values["retention.ms"]), 10, 64)
+	bytes, errBytes := strconv.ParseInt(strings.TrimSpace(values["retention.bytes"]), 10, 64)
 	if !hasPolicy || errMs != nil || errBytes != nil {
 		return nil
 	}

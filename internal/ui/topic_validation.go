@@ -4,8 +4,6 @@ import (
 	"cmp"
 
 	"barnabas/internal/config"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var validationKeys = []string{config.ValidateKeysKey, config.ValidateValuesKey, config.ValidationLevelKey, config.ValidationActionKey}
@@ -19,13 +17,7 @@ type validation struct {
 }
 
 // parseValidation returns nil for a topic that validates nothing. A broker that has validation off hides the values.
-func parseValidation(entries []kmsg.DescribeConfigsResponseResourceConfig) *validation {
-	values := map[string]string{}
-	for _, e := range entries {
-		if e.Value != nil {
-			values[e.Name] = *e.Value
-		}
-	}
+func parseValidation(values map[string]string) *validation {
 	if !config.AsksForValidation(values) {
 		return nil
 	}

@@ -3,7 +3,6 @@
 package configs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -20,59 +19,6 @@ var errOmitted = errors.New("the broker's response omits the resource")
 type Resource struct {
 	Type kmsg.ConfigResourceType
 	Name string
-}
-
-// Describe returns all configs of a resource, with their synonyms and documentation.
-func Describe(ctx context.Context, k kmsg.Requestor, of Resource) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
-	request := kmsg.DescribeConfigsRequest{
-		Resources:            []kmsg.DescribeConfigsRequestResource{{ResourceType: of.Type, ResourceName: of.Name}},
-		IncludeSynonyms:      true,
-		IncludeDocumentation: true,
-	}
-	response, err := request.RequestWith(ctx, k)
-	if err != nil {
-		return nil, err
-	}
-	if len(response.Resources) == 0 {
-		return nil, errOmitted
-	}
-	result := response.Resources[0]
-	return result.Configs, operation.ResponseError(result.ErrorCode, result.ErrorMessage)
-}
-
-// Described is the result for one of several resources.
-type Described struct {
-	Configs []kmsg.DescribeConfigsResponseResourceConfig
-	Err     error
-}
-
-// DescribeMany is Describe for several resources, without the documentation. The results are in
-// the order of the resources.
-func DescribeMany(ctx context.Context, k kmsg.Requestor, resources []Resource) []Described {
-	request := kmsg.DescribeConfigsRequest{IncludeSynonyms: true}
-	asked := map[Resource]bool{}
-	for _, of := range resources {
-		if !asked[of] {
-			asked[of] = true
-			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: of.Type, ResourceName: of.Name})
-		}
-	}
-
-	results, err := operation.DescribeConfigs(ctx, k, request)
-	found := map[Resource]Described{}
-	for _, r := range results {
-		found[Resource{r.ResourceType, r.ResourceName}] = Described{r.Configs, operation.ResponseError(r.ErrorCode, r.ErrorMessage)}
-	}
-
-	described := make([]Described, len(resources))
-	for i, of := range resources {
-		d, responded := found[of]
-		if !responded {
-			d.Err = cmp.Or(err, errOmitted)
-		}
-		described[i] = d
-	}
-	return described
 }
 
 // Change sets and removes overrides, and keeps all others.

@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/security/acl"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -98,48 +100,29 @@ func (t *Tracker) readTopics(ctx context.Context, s *survey, fetch records.Fetch
 
 // listOffsets calls found for each log whose offset it learns, and marks the others as unread.
 func (s *survey) listOffsets(ctx context.Context, logs []*statusLog, timestamp int64, found func(*statusLog, int64)) {
-	type key struct {
-		topic     string
-		partition int32
-	}
-	pending := map[key]*statusLog{}
-	requests := map[int32]kmsg.Request{}
+	byLeader := map[int32]kadm.TopicsSet{}
 	for _, l := range logs {
-		pending[key{l.topic.name, l.partition}] = l
-		if l.leader < 0 {
-			continue
-		}
-		if requests[l.leader] == nil {
-			requests[l.leader] = kmsg.NewPtrListOffsetsRequest()
-		}
-
-		// The logs of a topic follow each other, so its entry is the last one.
-		request := requests[l.leader].(*kmsg.ListOffsetsRequest)
-		if n := len(request.Topics); n == 0 || request.Topics[n-1].Topic != l.topic.name {
-			request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: l.topic.name})
-		}
-		topic := &request.Topics[len(request.Topics)-1]
-		topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-			Partition: l.partition, CurrentLeaderEpoch: -1, Timestamp: timestamp,
-		})
-	}
-
-	failures := map[key]error{}
-	for _, response := range s.ask(ctx, requests) {
-		for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				k := key{t.Topic, p.Partition}
-				failures[k] = kerr.ErrorForCode(p.ErrorCode)
-				if l := pending[k]; l != nil && failures[k] == nil {
-					found(l, p.Offset)
-					delete(pending, k)
-				}
-			}
+		if set := byLeader[l.leader]; l.leader >= 0 {
+			set.Add(l.topic.name, l.partition)
+			byLeader[l.leader] = set
 		}
 	}
 
-	for k, l := range pending {
-		l.topic.unread[l.partition] = cmp.Or(failures[k], s.silent[l.leader], fmt.Errorf("partition %d has no leader", l.partition))
+	requests := map[int32]kmsg.Request{}
+	for leader, set := range byLeader {
+		requests[leader] = operation.OffsetQuery{Timestamp: timestamp}.Request(set)
+	}
+	listed := map[int32]kadm.ListedOffsets{}
+	for leader, response := range s.ask(ctx, requests) {
+		listed[leader] = operation.ReadOffsets(byLeader[leader], response)
+	}
+
+	for _, l := range logs {
+		if o, responded := listed[l.leader][l.topic.name][l.partition]; responded && o.Err == nil {
+			found(l, o.Offset)
+		} else {
+			l.topic.unread[l.partition] = cmp.Or(o.Err, s.silent[l.leader], fmt.Errorf("partition %d has no leader", l.partition))
+		}
 	}
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ErrNoTopic is the error of a query for a topic that does not exist.
@@ -129,49 +128,34 @@ const (
 )
 
 // list calls found for each log whose offset it learns, and sets the error of the others.
-// Unlike kadm, it asks only for these partitions, and does not wait for offline ones.
 func (r *run) list(ctx context.Context, logs []partitionLog, timestamp int64, isolation int8, found func(*partitionLog, int64)) {
-	asked := map[int32]*partitionLog{}
-	byLeader := map[int32][]kmsg.ListOffsetsRequestTopicPartition{}
+	byLeader := map[int32][]*partitionLog{}
 	for i, l := range logs {
-		if l.err != nil {
-			continue
-		}
-		logs[i].err = kerr.LeaderNotAvailable // until one responds
-		if leader := r.leaders[l.Partition]; leader >= 0 {
-			asked[l.Partition] = &logs[i]
-			lookup := kmsg.ListOffsetsRequestTopicPartition{Partition: l.Partition, CurrentLeaderEpoch: -1, Timestamp: timestamp}
-			byLeader[leader] = append(byLeader[leader], lookup)
+		switch leader := r.leaders[l.Partition]; {
+		case l.err != nil:
+		case leader < 0:
+			logs[i].err = kerr.LeaderNotAvailable
+		default:
+			byLeader[leader] = append(byLeader[leader], &logs[i])
 		}
 	}
 
-	for leader, lookups := range byLeader {
-		request := kmsg.NewPtrListOffsetsRequest()
-		request.IsolationLevel = isolation
-		if timestamp == latest {
-			// The default of 30 seconds is for searches in a remote store, and kgo would wait that much longer for a dead leader.
-			request.TimeoutMillis = 0
-		}
-		request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: r.Topic, Partitions: lookups}}
-
-		response, err := request.RequestWith(ctx, r.client.Broker(int(leader)))
-		if err != nil {
-			for _, p := range lookups {
-				asked[p.Partition].err = connectionError{err}
-			}
-			continue
+	query := operation.OffsetQuery{Timestamp: timestamp, Isolation: isolation, Prompt: timestamp == latest}
+	for leader, led := range byLeader {
+		var set kadm.TopicsSet
+		for _, l := range led {
+			set.Add(r.Topic, l.Partition)
 		}
 
-		for _, t := range response.Topics {
-			for _, p := range t.Partitions {
-				l := asked[p.Partition]
-				if l == nil {
-					continue
-				}
-				l.err = kerr.ErrorForCode(p.ErrorCode)
-				if l.err == nil {
-					found(l, p.Offset)
-				}
+		listed, err := query.List(ctx, r.client.Broker(int(leader)).Request, set)
+		for _, l := range led {
+			switch o := listed[r.Topic][l.Partition]; {
+			case err != nil:
+				l.err = connectionError{err}
+			case o.Err != nil:
+				l.err = o.Err
+			default:
+				found(l, o.Offset)
 			}
 		}
 	}

@@ -120,26 +120,18 @@ func Describe(ctx context.Context, k *kgo.Client, listed kadm.TopicDetails, name
 // MinISR is for a view of many topics. It returns min.insync.replicas only of those that have a
 // replica out of sync, and omits what it cannot read.
 func MinISR(ctx context.Context, k kmsg.Requestor, metadata []kmsg.MetadataResponseTopic) map[string]int {
-	var request kmsg.DescribeConfigsRequest
+	var names []string
 	isOutOfSync := func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) }
 	for _, t := range metadata {
 		if slices.ContainsFunc(t.Partitions, isOutOfSync) {
-			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic,
-				ResourceName: *t.Topic,
-				ConfigNames:  []string{minInSyncReplicas},
-			})
+			names = append(names, *t.Topic)
 		}
 	}
-	if len(request.Resources) == 0 {
-		return nil
-	}
 
-	resources, _ := operation.DescribeConfigs(ctx, k, request)
 	found := map[string]int{}
-	for _, resource := range resources {
-		if c := resource.Configs; len(c) == 1 && c[0].Value != nil {
-			found[resource.ResourceName], _ = strconv.Atoi(*c[0].Value)
+	for name, values := range KnownConfigs(ctx, k, names, minInSyncReplicas) {
+		if least, err := strconv.Atoi(values[minInSyncReplicas]); err == nil {
+			found[name] = least
 		}
 	}
 	return found

@@ -2,7 +2,10 @@ package topics
 
 import (
 	"context"
-	"sync"
+	"maps"
+	"slices"
+
+	"barnabas/internal/operation"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,28 +26,17 @@ func KnownOffsets(ctx context.Context, k *kgo.Client, metadata []kmsg.MetadataRe
 		}
 	}
 
-	// The channel has room for every response, because nothing receives until all requests have ended.
-	responses := make(chan *kmsg.ListOffsetsResponse, len(byLeader))
-	var requests sync.WaitGroup
-	for leader, set := range byLeader {
-		requests.Go(func() {
-			if response, err := k.Broker(int(leader)).RetriableRequest(ctx, listRequest(set, millis)); err == nil {
-				responses <- response.(*kmsg.ListOffsetsResponse)
-			}
-		})
-	}
-	requests.Wait()
-	close(responses)
+	lists, _ := operation.AskAll(slices.Collect(maps.Keys(byLeader)), func(leader int32) (kadm.ListedOffsets, error) {
+		return operation.OffsetQuery{Timestamp: millis}.List(ctx, k.Broker(int(leader)).RetriableRequest, byLeader[leader])
+	})
 
 	var found []kadm.Offset
-	for response := range responses {
-		for _, t := range response.Topics {
-			for _, p := range t.Partitions {
-				if p.ErrorCode == 0 {
-					found = append(found, kadm.Offset{Topic: t.Topic, Partition: p.Partition, At: p.Offset, LeaderEpoch: p.LeaderEpoch})
-				}
+	for _, list := range lists {
+		list.Each(func(o kadm.ListedOffset) {
+			if o.Err == nil {
+				found = append(found, kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: o.LeaderEpoch})
 			}
-		}
+		})
 	}
 	return found
 }

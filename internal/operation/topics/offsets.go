@@ -3,15 +3,16 @@ package topics
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"time"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The timestamps that have a special meaning in Offsets.
@@ -43,8 +44,15 @@ func Offsets(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int6
 	fewest := math.MaxInt
 	stalls := 0
 	for len(set) > 0 {
-		if err := lookUp(ctx, k, set, millis, found); err != nil {
+		listed, err := operation.OffsetQuery{Timestamp: millis}.List(ctx, k.Request, set)
+		if err != nil {
 			return nil, err
+		}
+		for topic, partitions := range listed {
+			if found[topic] == nil {
+				found[topic] = partitions
+			}
+			maps.Copy(found[topic], partitions)
 		}
 
 		set = nil
@@ -76,50 +84,4 @@ func Offsets(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int6
 // when the leader has changed.
 func worthRetrying(err error) bool {
 	return errors.Is(err, kerr.KafkaStorageError) || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.OffsetNotAvailable)
-}
-
-// lookUp asks each leader once, and stores the results in found.
-func lookUp(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int64, found kadm.ListedOffsets) error {
-	set.Each(func(topic string, p int32) {
-		if found[topic] == nil {
-			found[topic] = map[int32]kadm.ListedOffset{}
-		}
-		found[topic][p] = kadm.ListedOffset{Topic: topic, Partition: p, Offset: -1, Err: errOmitted}
-	})
-	for _, shard := range k.RequestSharded(ctx, listRequest(set, millis)) {
-		if shard.Err != nil {
-			return shard.Err
-		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				if !set.Lookup(t.Topic, p.Partition) {
-					continue
-				}
-				found[t.Topic][p.Partition] = kadm.ListedOffset{
-					Topic:       t.Topic,
-					Partition:   p.Partition,
-					Timestamp:   p.Timestamp,
-					Offset:      p.Offset,
-					LeaderEpoch: p.LeaderEpoch,
-					Err:         kerr.ErrorForCode(p.ErrorCode),
-				}
-			}
-		}
-	}
-	return nil
-}
-
-func listRequest(set kadm.TopicsSet, millis int64) *kmsg.ListOffsetsRequest {
-	request := kmsg.NewPtrListOffsetsRequest()
-	for _, t := range set.Sorted() {
-		topic := kmsg.ListOffsetsRequestTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			partition := kmsg.NewListOffsetsRequestTopicPartition()
-			partition.Partition = p
-			partition.Timestamp = millis
-			topic.Partitions = append(topic.Partitions, partition)
-		}
-		request.Topics = append(request.Topics, topic)
-	}
-	return request
 }

@@ -122,11 +122,10 @@ func PlanDeletion(ctx context.Context, k *kgo.Client, below kadm.Offsets) ([]Ran
 	}
 
 	// Deleting records does not need the permission to describe configs.
-	configs, _ := kadm.NewClient(k).DescribeTopicConfigs(ctx, set.Topics()...)
-	for _, topic := range configs {
-		policy := valueOf(topic.Configs, cleanupPolicy)
+	for topic, values := range KnownConfigs(ctx, k, set.Topics(), cleanupPolicy) {
+		policy := values[cleanupPolicy]
 		if policy != "" && !strings.Contains(policy, "delete") {
-			return nil, fmt.Errorf("records cannot be deleted from the compacted topic %s, whose cleanup.policy is %s", topic.Name, policy)
+			return nil, fmt.Errorf("records cannot be deleted from the compacted topic %s, whose cleanup.policy is %s", topic, policy)
 		}
 	}
 

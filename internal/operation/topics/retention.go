@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"barnabas/internal/operation/configs"
 	"cmp"
 	"context"
 	"fmt"
@@ -118,7 +119,7 @@ func Endangering(ctx context.Context, k *kgo.Client, topic string, change Config
 	harmless := func(key string) bool {
 		value := change.after(key)
 		if value == "" && key == retentionMs {
-			value = shortestDefaultRetention(ctx, admin)
+			value = shortestDefaultRetention(ctx, k)
 		}
 
 		switch {
@@ -140,19 +141,15 @@ func Endangering(ctx context.Context, k *kgo.Client, topic string, change Config
 
 // shortestDefaultRetention returns the least retention.ms that a broker gives a topic without an
 // override, or "" if a broker does not tell.
-func shortestDefaultRetention(ctx context.Context, admin *kadm.Client) string {
-	brokers, err := operation.LiveBrokers(ctx, admin)
+func shortestDefaultRetention(ctx context.Context, k *kgo.Client) string {
+	brokers, err := operation.LiveBrokers(ctx, kadm.NewClient(k))
 	if err != nil || len(brokers) == 0 {
-		return ""
-	}
-	described, err := admin.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
-	if err != nil || len(described) != len(brokers) {
 		return ""
 	}
 
 	shortest := int64(math.MaxInt64)
-	for _, broker := range described {
-		ms, known := defaultRetention(broker.Configs)
+	for _, broker := range configs.DescribeMany(ctx, k, configs.Brokers(brokers.NodeIDs()...), configs.Query{}) {
+		ms, known := defaultRetention(broker.Values())
 		if !known {
 			return ""
 		}
@@ -162,12 +159,12 @@ func shortestDefaultRetention(ctx context.Context, admin *kadm.Client) string {
 }
 
 // defaultRetention reads a broker's three properties for the retention time, of which the finest that is set counts.
-func defaultRetention(configs []kadm.Config) (ms int64, known bool) {
+func defaultRetention(values map[string]string) (ms int64, known bool) {
 	for _, property := range []struct {
 		name string
 		ms   int64
 	}{{"log.retention.ms", 1}, {"log.retention.minutes", 60_000}, {"log.retention.hours", 3_600_000}} {
-		if value := valueOf(configs, property.name); value != "" {
+		if value := values[property.name]; value != "" {
 			return min(limit(value), math.MaxInt64/property.ms) * property.ms, true
 		}
 	}

@@ -2,14 +2,13 @@ package topics
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation/acls"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -64,20 +63,13 @@ func describeSegmentDefaults(ctx context.Context, k *kgo.Client) (map[string]str
 	if err != nil {
 		return nil, err
 	}
-	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(meta.Controller)),
-		ConfigNames: config.SegmentDefaultKeys(),
-	}}}
-	response, err := request.RequestWith(ctx, k)
-	if err != nil {
-		return nil, err
-	}
-	if len(response.Resources) != 1 || response.Resources[0].ErrorCode != 0 {
-		return nil, errors.New("the broker has not described its configs")
+	described := configs.DescribeMany(ctx, k, configs.Brokers(meta.Controller), configs.Query{Keys: config.SegmentDefaultKeys()})[0]
+	if described.Err != nil {
+		return nil, described.Err
 	}
 
 	properties := map[string]string{}
-	for _, c := range response.Resources[0].Configs {
+	for _, c := range described.Configs {
 		if c.Value != nil && !c.IsDefault && c.Source != kmsg.ConfigSourceDefaultConfig {
 			properties[c.Name] = *c.Value
 		}

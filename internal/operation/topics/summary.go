@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"sync"
 
-	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -45,7 +45,7 @@ func Summarize(ctx context.Context, k *kgo.Client, listed kadm.TopicDetails, nam
 	var moving Reassignments
 	var lookups sync.WaitGroup
 	lookups.Go(func() {
-		configs = knownConfigs(ctx, k, names, cleanupPolicy, retentionMs, retentionBytes, remoteStorage)
+		configs = KnownConfigs(ctx, k, names, cleanupPolicy, retentionMs, retentionBytes, remoteStorage)
 	})
 	lookups.Go(func() { moving, _ = ListReassignments(ctx, k, ReassignmentQuery{}) }) // a user who may not list them sees none
 	sizes := leaderSizes(ctx, k, listed, names)
@@ -78,23 +78,12 @@ func parseNumber(text string) *int64 {
 	return &n
 }
 
-// knownConfigs returns some configs by topic and key. It does not use kadm, which drops the whole
-// response if one topic in it is denied.
-func knownConfigs(ctx context.Context, k *kgo.Client, names []string, keys ...string) map[string]map[string]string {
-	var request kmsg.DescribeConfigsRequest
-	for _, name := range names {
-		resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: keys}
-		request.Resources = append(request.Resources, resource)
-	}
-
-	resources, _ := operation.DescribeConfigs(ctx, k, request) // the others stay unknown
+// KnownConfigs returns some configs, or all, by topic and key. It omits the topics whose configs it cannot read.
+func KnownConfigs(ctx context.Context, k kmsg.Requestor, names []string, keys ...string) map[string]map[string]string {
 	found := map[string]map[string]string{}
-	for _, resource := range resources {
-		found[resource.ResourceName] = map[string]string{}
-		for _, config := range resource.Configs {
-			if config.Value != nil {
-				found[resource.ResourceName][config.Name] = *config.Value
-			}
+	for i, d := range configs.DescribeMany(ctx, k, configs.Topics(names...), configs.Query{Keys: keys}) {
+		if d.Err == nil {
+			found[names[i]] = d.Values()
 		}
 	}
 	return found

@@ -68,7 +68,7 @@ func describeChunk(c *cli.Call, client *kgo.Client, chunk []entity) []configs.De
 		resources[i] = e.resource()
 	}
 	if kind := chunk[0].kind; kind == "topics" || kind == "groups" {
-		return configs.DescribeMany(c.Context, client, resources)
+		return configs.DescribeMany(c.Context, client, resources, configs.Query{Synonyms: true})
 	}
 
 	// Each broker describes itself, and one that is down must not fail the others.

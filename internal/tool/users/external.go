@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/tool/cli"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -68,29 +68,15 @@ func (u *usersCall) externalAddress(broker int32) (string, error) {
 	ctx, cancel := context.WithTimeout(u.Context, describeTimeout)
 	defer cancel()
 
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker,
-		ResourceName: fmt.Sprint(broker),
-		ConfigNames:  []string{advertisedKey, protocolsKey},
-	}}
-	response, err := request.RequestWith(ctx, u.kafka.Broker(int(broker)))
-	if err != nil {
-		return "", err
+	query := configs.Query{Keys: []string{advertisedKey, protocolsKey}}
+	described := configs.DescribeMany(ctx, u.kafka.Broker(int(broker)), configs.Brokers(broker), query)[0]
+	if rejection, ok := errors.AsType[*operation.BrokerError](described.Err); ok {
+		return "", fmt.Errorf("reading its %s, which needs DescribeConfigs on the cluster: %v", advertisedKey, rejection.Code)
 	}
-
-	configs := map[string]string{}
-	for _, resource := range response.Resources {
-		if err := kerr.ErrorForCode(resource.ErrorCode); err != nil {
-			return "", fmt.Errorf("reading its %s, which needs DescribeConfigs on the cluster: %v", advertisedKey, err)
-		}
-		for _, entry := range resource.Configs {
-			if entry.Value != nil {
-				configs[entry.Name] = *entry.Value
-			}
-		}
+	if described.Err != nil {
+		return "", described.Err
 	}
-	return externalAddressIn(configs, u.props["security.protocol"])
+	return externalAddressIn(described.Values(), u.props["security.protocol"])
 }
 
 // externalAddressIn takes a broker's configuration, and the protocol that the settings will have.
