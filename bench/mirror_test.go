@@ -84,7 +84,7 @@ func TestMirrorBesideMirrorMaker(t *testing.T) {
 	producer := mirrorClient(t, source.Addr, kgo.DefaultProduceTopic("copied"), kgo.ProducerLinger(0),
 		kgo.ProducerBatchMaxBytes(mirrorBatchSize), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	copiers := []*copier{startLink(t, real.Binary(t), source.Addr), startMirrorMaker(t, source.Addr)}
+	copiers := []*copier{startLink(t, source.Addr), startMirrorMaker(t, source.Addr)}
 	produceBacklog(t, producer, mirrorPartitions)
 	total := int64(mirrorPartitions)
 	for _, c := range copiers {
@@ -121,11 +121,11 @@ func TestMirrorBesideMirrorMaker(t *testing.T) {
 	}
 }
 
-func startLink(t *testing.T, binary, source string) *copier {
-	to := real.BarnabasFrom(t, binary, 1)
+func startLink(t *testing.T, source string) *copier {
+	to := real.Barnabas(t, 1)
 	mirror := func(args ...string) {
 		args = slices.Concat([]string{"mirror"}, args, []string{"--bootstrap-server", to.Addr, "--name", "a"})
-		real.Run(t, time.Minute, exec.Command(binary, args...))
+		real.Run(t, time.Minute, exec.Command(real.Binary(t), args...))
 	}
 	mirror("create", "--source", source, "--topics", "copied")
 	return &copier{name: "link", destination: to.Addr, pids: []int{to.PID()},

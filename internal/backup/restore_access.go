@@ -23,9 +23,6 @@ var _ = command.Define[RestoreRequest](command.Spec{
 	Summary: "Compares the ACLs that a restored topic would have with those of its original.",
 })
 
-// LinkName returns the name of the link that does the restore.
-func (q *RestoreRequest) LinkName() string { return q.link().Link.Name }
-
 // serveAccess reports how a restored topic would be more open than its original. It first checks the name and
 // chooses the snapshot as the restore does, so that the operator is not asked to confirm a restore that those steps
 // would reject.
