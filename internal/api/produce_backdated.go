@@ -10,15 +10,15 @@ import (
 func (p *producing) noteIfBackdated(t *replica.Topic, log *storage.Log, offset, timestamp int64) {
 	switch {
 	case timestamp < 0:
-		p.b.Mixed.Note(log, offset, p.describeBatch(t, timestamp))
-	case backdated.IsExpired(log.Config(), timestamp, p.arrived.cluster):
-		p.b.Backdated.Note(p.describeBatch(t, timestamp))
+		p.b.Mixed.Note(log, offset, p.describeBatch(t, log, timestamp))
+	case log.Config().IsBackdated(timestamp, p.arrived.cluster):
+		p.b.Backdated.Note(p.describeBatch(t, log, timestamp))
 	}
 }
 
-func (p *producing) describeBatch(t *replica.Topic, timestamp int64) backdated.Batch {
+func (p *producing) describeBatch(t *replica.Topic, log *storage.Log, timestamp int64) backdated.Batch {
 	return backdated.Batch{
 		Topic: t.Name, TopicID: t.ID(), Timestamp: timestamp, Arrived: p.arrived.cluster,
-		ClientID: p.q.ClientID, Host: p.q.Conn.RemoteHost, Received: p.q.Received,
+		ClientID: p.q.ClientID, Host: p.q.Conn.RemoteHost, Received: p.q.Received, ByArrival: log.Config().ByArrival,
 	}
 }

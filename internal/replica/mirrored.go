@@ -154,7 +154,7 @@ func (m Mirror) Expired() (int64, error) {
 		return t.Expired(), nil
 	}
 	settings := m.log.Config()
-	return m.log.ExpiredBelow(settings.RetentionMs, settings.RetentionBytes)
+	return m.log.ExpiredBelow(storage.Limits{Ms: settings.RetentionMs, Bytes: settings.RetentionBytes})
 }
 
 // AwaitsStore is [TieredLog.Backlog], or false if the topic is not tiered.

@@ -93,6 +93,9 @@ func (l *Log) excessByTime(c *config.Topic, s *segment.Segment) (SegmentExcess, 
 	if newest > now+maxClockSkew.Milliseconds() { // FutureTimestamp names the cause
 		return SegmentExcess{}, false
 	}
+	if now-newest > c.RetentionMs { // it stays for its arrival, and smaller segments would too
+		return SegmentExcess{}, false
+	}
 
 	// This assumes that the records arrived at an even rate.
 	expired := float64(now-c.RetentionMs-oldest) / float64(newest-oldest)
@@ -100,7 +103,7 @@ func (l *Log) excessByTime(c *config.Topic, s *segment.Segment) (SegmentExcess, 
 	return SegmentExcess{Bytes: bytes}, bytes >= minExcess
 }
 
-// splitExpired divides a loaded log into the segments that are beyond its limits, as far as memory shows,
+// splitExpired divides a loaded log into the segments that are beyond its limits, without reading them,
 // and the others, whose size it returns too.
 func (l *Log) splitExpired(c *config.Topic) (expired, kept []*segment.Segment, size int64) {
 	segs, now := l.segments.All(), l.dir().now().UnixMilli()
@@ -112,6 +115,10 @@ func (l *Log) splitExpired(c *config.Topic) (expired, kept []*segment.Segment, s
 		newest := s.MaxTimestamp.Load()
 		big := c.RetentionBytes >= 0 && size-s.Size.Load() >= c.RetentionBytes
 		old := c.RetentionMs >= 0 && newest >= 0 && now-newest > c.RetentionMs
+		if old && !big {
+			kept, err := l.keepsForArrival(s, now)
+			old = err == nil && !kept
+		}
 		if !big && !old {
 			return segs[:i], segs[i:], size
 		}

@@ -46,6 +46,7 @@ type expiry struct {
 	ms, bytes int64 // retention.ms and retention.bytes; -1 where they do not apply
 	follows   bool  // the active segment goes too, once it is below the log start offset
 	local     bool  // they apply only because space is low
+	uploaded  bool  // they are those of local retention, which deletes only what the remote store has
 	trims     bool  // space is so low that deleted records do not wait for the rest of their segment
 }
 

@@ -140,14 +140,15 @@ func (l *Log) committedExpired(limit expiry, now int64, s *segment.Segment, hw i
 	if limit.ms < 0 {
 		return false, nil
 	}
-	whole, err := l.exceedsRetention([]*segment.Segment{s}, limit.ms, now)
-	if whole || err != nil {
-		return whole, err
+
+	old, err := l.exceedsRetention([]*segment.Segment{s}, limit.ms, now)
+	if err == nil && !old && s.MaxTimestamp.Load() >= 0 { // without timestamps, only the file has an age
+		old, err = s.AllOlder(now-limit.ms, hw)
 	}
-	if s.MaxTimestamp.Load() < 0 {
-		return false, nil // without timestamps, only the file has an age
+	if err != nil {
+		return false, err
 	}
-	return s.AllOlder(now-limit.ms, hw)
+	return l.unlessKeptForArrival(old, limit, s, now)
 }
 
 func (t *trim) run(limit expiry, now int64) error {

@@ -178,7 +178,7 @@ func TestEmptyingALeaderOnAFullDiskFreesItsActiveSegment(t *testing.T) {
 func TestTheRetentionOfAStalledTieredLogReachesItsHighWatermark(t *testing.T) {
 	s := newStalledLog(t)
 	for retention, want := range map[time.Duration]int64{time.Minute: stalledHighWatermark, 2 * time.Hour: 0} {
-		got, err := s.l.CommittedExpiredBelow(retention.Milliseconds(), -1)
+		got, err := s.l.CommittedExpiredBelow(Limits{Ms: retention.Milliseconds(), Bytes: -1, Local: true})
 		if err != nil || got != want {
 			t.Errorf("a retention of %v expires the offsets below %d (%v), want %d", retention, got, err, want)
 		}

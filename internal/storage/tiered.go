@@ -19,12 +19,21 @@ func (l *Log) SegmentSizes(yield func(base, size int64) bool) {
 	}
 }
 
-// ExpiredBelow returns where a loaded log would start under these limits of retention.
-func (l *Log) ExpiredBelow(ms, bytes int64) (int64, error) {
+// Limits are limits of retention. -1 is none.
+type Limits struct {
+	Ms, Bytes int64
+	// Local is set for a tiered log's local retention. That loses no record, so it does not wait for their arrival to age.
+	Local bool
+}
+
+func (r Limits) expiry() expiry { return expiry{ms: r.Ms, bytes: r.Bytes, uploaded: r.Local} }
+
+// ExpiredBelow returns where a loaded log would start under these limits.
+func (l *Log) ExpiredBelow(limits Limits) (int64, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	end, segs := l.segments.End(), l.segments.All()
-	reasons, err := l.expired(expiry{ms: ms, bytes: bytes}, l.dir().now().UnixMilli(), segs, end)
+	reasons, err := l.expired(limits.expiry(), l.dir().now().UnixMilli(), segs, end)
 	if errors.Is(err, segment.ErrStale) { // see removed_segment.go
 		for _, s := range l.removedSegments() {
 			err = l.inspectHeld(s.Base)
@@ -38,8 +47,8 @@ func (l *Log) ExpiredBelow(ms, bytes int64) (int64, error) {
 
 // CommittedExpiredBelow is ExpiredBelow for a log whose high watermark is held up. The segment that
 // has the high watermark counts as if it ended there.
-func (l *Log) CommittedExpiredBelow(ms, bytes int64) (int64, error) {
-	offset, err := l.ExpiredBelow(ms, bytes)
+func (l *Log) CommittedExpiredBelow(limits Limits) (int64, error) {
+	offset, err := l.ExpiredBelow(limits)
 	if err != nil {
 		return offset, err
 	}
@@ -50,7 +59,7 @@ func (l *Log) CommittedExpiredBelow(ms, bytes int64) (int64, error) {
 	if first.Base != offset {
 		return offset, nil // whole segments go first
 	}
-	expired, err := l.committedExpired(expiry{ms: ms, bytes: bytes}, l.dir().now().UnixMilli(), first, hw)
+	expired, err := l.committedExpired(limits.expiry(), l.dir().now().UnixMilli(), first, hw)
 	if expired {
 		return hw, nil
 	}

@@ -105,6 +105,30 @@ func TestRetentionAndCompactionRemoveOldRecords(t *testing.T) {
 	})
 }
 
+func TestABackfillOutlastsRetentionChecks(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, tinySegments, fixture.With("remote.log.storage.system.enable=true",
+		"remote.log.manager.task.interval.ms=100", "rsm.config.storage.root="+t.TempDir()))
+	c.CreateTopic("local", 1)
+	c.CreateTopic("tiered", 1, "remote.storage.enable=true", "local.retention.ms=1")
+	c.CreateTopic("canary", 1, "retention.ms=1")
+
+	k := c.Client()
+	for _, topic := range []string{"local", "tiered"} {
+		c.SendRecords(k, &kgo.Record{Topic: topic, Key: []byte("a"), Value: []byte("1"), Timestamp: time.UnixMilli(time.Now().Unix())})
+	}
+	c.Await("get-offsets --topic tiered --time earliest-local", "tiered:0:1")
+
+	// The check that deletes the last canary began after the backfill was written and uploaded.
+	for _, end := range []string{"1", "2", "3"} {
+		c.Produce("canary", "k=v")
+		c.Await("get-offsets --topic canary --time earliest", "canary:0:"+end)
+	}
+	fixture.Equal(t, c.Read("local", 0), "0:a=1")
+	fixture.Equal(t, c.Read("tiered", 0), "0:a=1")
+	c.Await("why local", "are kept for retention.ms from their arrival")
+}
+
 func TestATieredTopicIsReadFromItsStore(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, tinySegments, fixture.With("remote.log.storage.system.enable=true",

@@ -38,6 +38,7 @@ var topicConfigs = map[string]map[string]string{
 
 var operations = []func(*client){
 	recreateTopic, changeConfig, changeInvalidConfig, changeDefault, editConfigZnode, reassign, electPreferred, moveLogDir,
+	backfill,
 }
 
 // operator runs a random selection of the administrative operations.

@@ -1,7 +1,7 @@
-// Package backdated reports the clients whose records count as older than they are, and so expire early.
-// Retention deletes such records as Kafka's does, without a word to the producer.
+// Package backdated reports the clients whose records count as older than they are.
+// Unless retention goes by their arrival, it deletes them as Kafka's does, without a word to the producer.
 //
-// The Produce handler tests each appended batch with [IsExpired], and passes those that are to a
+// The Produce handler tests each appended batch with config.Topic.IsBackdated, and passes those that are to a
 // [Tracker]. Replication, links and restores append without that handler, so they raise nothing.
 // Batches without timestamps go to [MixedSegments], whose findings only barnabas why shows.
 //
@@ -31,9 +31,6 @@ import (
 )
 
 const (
-	// toleranceMs keeps a slow producer, or a clock that is slightly off, from raising the warning on
-	// a topic with a short retention.
-	toleranceMs = int64(time.Hour / time.Millisecond)
 	// reportFor is how long the warning outlasts the last batch.
 	reportFor = time.Hour
 	// secondsBelow is a time in 1973. Any date before the year 5000 is less if it is given in seconds.
@@ -50,23 +47,12 @@ const (
 var expiredOnArrival = problem.Define(problem.Definition{
 	Code: "expired-on-arrival", Severity: problem.Warning,
 	Meaning: "A client has written records whose [timestamps](../operate/daily/cleanup.md#timestamps-in-the-past) were over an hour " +
-		"past `retention.ms`, so retention can delete them at its next check. The warning ends an hour after the last such batch, " +
-		"or once the topic's retention would have kept them all.",
+		"past `retention.ms`. They are kept for `retention.ms` from their arrival, or without `log.retention.by.arrival.enable` only until " +
+		"the next retention check. The warning ends an hour after the last such batch, or once the topic's retention covers their timestamps.",
 	Remedy: "Correct the producer's timestamps, or set `message.timestamp.type=LogAppendTime`. " +
 		"If the old timestamps are intended, raise `retention.ms`.",
 	Runbook: "docs/operate/daily/cleanup.md#timestamps-in-the-past",
 })
-
-// IsExpired reports whether a batch's largest stored timestamp is over an hour past the topic's
-// retention. Both times are in ms. A topic whose cleanup is suspended has no retention.
-func IsExpired(c *config.Topic, timestamp, now int64) bool {
-	// A batch without a timestamp has no age of its own.
-	age := now - timestamp
-	if age <= toleranceMs || timestamp < 0 {
-		return false
-	}
-	return deletesByTime(c) && age-toleranceMs > c.RetentionMs
-}
 
 func deletesByTime(c *config.Topic) bool { return c.Delete && c.RetentionMs >= 0 }
 
@@ -79,7 +65,7 @@ func wouldKeep(c *config.Topic, ageMs int64) bool {
 	return !deletesByTime(c) || ageMs <= c.RetentionMs
 }
 
-// Batch is an appended batch for which IsExpired holds, or which has no timestamps.
+// Batch is an appended batch that is backdated, or which has no timestamps.
 type Batch struct {
 	Topic     string
 	TopicID   wire.UUID // zero if the topic has none
@@ -88,6 +74,7 @@ type Batch struct {
 	Timestamp int64     // ms
 	Arrived   int64     // ms, by the cluster's clock
 	Received  time.Time // with a monotonic reading
+	ByArrival bool      // as in config.Topic
 }
 
 // warning is a topic's last expired batch.
@@ -190,15 +177,18 @@ func (t *Tracker) Problems(ctx context.Context) ([]problem.Problem, error) {
 // problemOf names no partition and no time, so that the leaders of one client's batches report the same.
 // It names no principal either, because Describe on the topic is enough to read it.
 func problemOf(b Batch) problem.Problem {
-	cause := fmt.Sprintf("client %q at %s wrote records to %s that were already past retention.ms, and could be deleted at once",
-		b.ClientID, b.Host, b.Topic)
+	fate := "could be deleted at once"
+	if b.ByArrival {
+		fate = "are kept for retention.ms from their arrival"
+	}
+	cause := fmt.Sprintf("client %q at %s wrote records to %s that were already past retention.ms, and %s", b.ClientID, b.Host, b.Topic, fate)
 	if b.Timestamp < secondsBelow {
 		cause += "; their timestamps may be in seconds instead of milliseconds"
 	}
 
 	keep := fmt.Sprintf("barnabas configs alter --topic %s --add-config retention.ms=-1 --bootstrap-server HOST:PORT", b.Topic)
 	return expiredOnArrival.New(problem.Topic(b.Topic), cause, problem.Remedy{
-		Text: "If the old timestamps are intended, " + keep + " keeps the records, and ends this warning and the topic's deletion by time. " +
+		Text: "If the old timestamps are intended, " + keep + " keeps the records for good, and ends this warning and the topic's deletion by time. " +
 			"Otherwise correct the producer, or give new records the broker's time with this command. " +
 			"The warning then ends an hour after the last such batch.",
 		Command: []string{"configs", "alter", "--topic", b.Topic, "--add-config", "message.timestamp.type=LogAppendTime"},

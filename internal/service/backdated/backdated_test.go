@@ -44,7 +44,7 @@ func TestABatchIsExpiredOnlyAnHourPastARetentionThatApplies(t *testing.T) {
 		"past local retention":    {&config.Topic{Delete: true, RemoteStorage: true, RetentionMs: 9 * day, LocalRetentionMs: day}, now - 2*day, false},
 		"past a tier's retention": {&config.Topic{Delete: true, RemoteStorage: true, RetentionMs: day}, now - 2*day, true},
 	} {
-		if got := IsExpired(c.topic, c.timestamp, now); got != c.want {
+		if got := c.topic.IsBackdated(c.timestamp, now); got != c.want {
 			t.Errorf("%s: expired = %t, want %t", name, got, c.want)
 		}
 	}

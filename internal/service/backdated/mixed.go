@@ -136,7 +136,11 @@ func (m *MixedSegments) reviseEarly(p *mixedPartition, log Log) *earlyBatch {
 	return p.early
 }
 
+// losesMuch reports whether records expire early in a segment whose largest timestamp was lostMs old at their arrival.
 func losesMuch(c *config.Topic, lostMs int64) bool {
+	if c.ByArrival { // the timestamp counts as time 0
+		lostMs = min(lostMs, c.RetentionMs-c.ArrivalHoldMs(0, lostMs))
+	}
 	return deletesByTime(c) && lostMs > max(c.RetentionMs/lossDivisor, minCheckInterval.Milliseconds())
 }
 

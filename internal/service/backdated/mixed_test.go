@@ -126,3 +126,19 @@ func TestSearchesAndPartitionsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+func TestRecordsWithoutTimestampsLoseNothingThatTheirArrivalKeeps(t *testing.T) {
+	const hour = 3_600_000
+	for name, c := range map[string]struct {
+		retention, lost int64
+		want            bool
+	}{
+		"kept for the hour, which is all of the retention": {hour, hour / 2, false},
+		"kept with a backfill":                             {10 * hour, 12 * hour, false},
+		"kept for less than the retention":                 {10 * hour, 2 * hour, true},
+	} {
+		if got := losesMuch(&config.Topic{Delete: true, ByArrival: true, RetentionMs: c.retention}, c.lost); got != c.want {
+			t.Errorf("%s: reported = %t, want %t", name, got, c.want)
+		}
+	}
+}

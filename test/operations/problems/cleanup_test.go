@@ -37,6 +37,9 @@ func produceInOldFormat(t *testing.T, n *fixture.Node, topic string, magic int8)
 	})
 }
 
+// byTimestamps makes retention delete what the warnings of this file are about.
+const byTimestamps = "log.retention.by.arrival.enable=false"
+
 // topicsWith returns the resource of each finding with a code.
 func (s status) topicsWith(code string) (topics []string) {
 	for _, f := range s.Findings {
@@ -57,7 +60,7 @@ func awaitEmptied(u fixture.User, topic string) {
 func TestEachProblemOfCleanupSettingsShowsEverywhereAndClears(t *testing.T) {
 	t.Parallel()
 	o := observe(t, 1, fixture.With(roomyDisk, "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100",
-		"offsets.topic.num.partitions=2"))
+		"offsets.topic.num.partitions=2", byTimestamps))
 	o.run([]problemCase{{
 		codes: []string{"expired-on-arrival"}, state: "healthy",
 		cause: func(o observer) {
@@ -134,7 +137,7 @@ func TestEachProblemOfCleanupSettingsShowsEverywhereAndClears(t *testing.T) {
 func TestWhyExplainsRecordsWithoutTimestampsThatExpireWithAnOlderOne(t *testing.T) {
 	t.Parallel()
 	const cause, cure = "records without timestamps", "configs alter --topic mixed --add-config message.timestamp.type=LogAppendTime"
-	c := fixture.Single(t, roomyDisk, "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100")
+	c := fixture.Single(t, roomyDisk, "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100", byTimestamps)
 	for _, topic := range []string{"alone", "fresh", "mixed"} {
 		c.CreateTopic(topic, 1, "retention.ms=36000000")
 	}
