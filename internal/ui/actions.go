@@ -95,7 +95,13 @@ func createTopic(r *request, in topicCreation) (string, error) {
 	return "Created topic " + in.Name + ".", topics.Create(r.ctx, r.kafka, spec, false)
 }
 
-func emptyTopic(r *request, in target) (string, error) {
+// topicDeletion names a topic to delete or to empty.
+type topicDeletion struct {
+	target
+	WithoutBackup bool
+}
+
+func emptyTopic(r *request, in topicDeletion) (string, error) {
 	t, err := r.writableTopic(in.Name)
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
@@ -105,7 +111,7 @@ func emptyTopic(r *request, in target) (string, error) {
 			return "", invalid("Partition %d is offline. Nothing was deleted.", p.Partition)
 		}
 	}
-	emptied, err := topics.Empty(r.ctx, r.kafka, in.Name)
+	emptied, err := topics.Empty(r.ctx, r.kafka, topics.Backup{Skip: in.WithoutBackup}, in.Name)
 	if errors.Is(err, kerr.PolicyViolation) {
 		err = invalid("%s", topics.ExplainPolicyViolation(in.Name))
 	}
@@ -115,12 +121,12 @@ func emptyTopic(r *request, in target) (string, error) {
 	return "Deleted all records of " + in.Name + ". The size drops when the brokers delete its segments.", err
 }
 
-func deleteTopic(r *request, in target) (string, error) {
+func deleteTopic(r *request, in topicDeletion) (string, error) {
 	_, err := r.writableTopic(in.Name)
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
 	}
-	_, err = topics.Delete(r.ctx, r.kafka, in.Name)
+	_, err = topics.Delete(r.ctx, r.kafka, topics.Backup{Skip: in.WithoutBackup}, in.Name)
 	return "Deleted topic " + in.Name + ".", err
 }
 

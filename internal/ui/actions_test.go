@@ -1,7 +1,9 @@
 package ui
 
 import (
+	"fmt"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -76,5 +78,22 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 	}
 	if rows := get[listing[topicRow]](t, s, "topics?internal=1&q=_schemas").Rows; len(rows) != 1 || rows[0].Records != 0 {
 		t.Errorf("rows of _schemas = %+v, want one without records", rows)
+	}
+}
+
+func TestADeletionThatTheBackupRejectsCanGoAheadWithoutIt(t *testing.T) {
+	t.Parallel()
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("emptied", 1), barnabastest.WithTopic("deleted", 1),
+		barnabastest.WithProperty("backup.storage.root", filepath.Join(t.TempDir(), "unmounted")),
+		barnabastest.WithProperty("backup.encryption.secret", "0123456789abcdef")))
+	must(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "emptied"}).FirstErr())
+
+	for action, topic := range map[string]string{"empty-topic": "emptied", "delete-topic": "deleted"} {
+		t.Run(action, func(t *testing.T) {
+			t.Parallel()
+			body := fmt.Sprintf(`{"name":%q,"confirm":%[1]q`, topic)
+			post(t, s, action, body+"}", http.StatusFailedDependency, "unmounted")
+			post(t, s, action, body+`,"withoutBackup":true}`, http.StatusOK, "Deleted")
+		})
 	}
 }

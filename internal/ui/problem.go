@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
@@ -53,6 +54,8 @@ func explain(err error) *problem {
 		return &problem{http.StatusForbidden, text, "Grant the UI's principal access, or set other credentials with " + credentialsOption + ". " + aclHelp}
 	case fromBroker && strings.Contains(code.Message, "SASL"):
 		return &problem{http.StatusForbidden, text, "Check the mechanism and credentials in " + credentialsOption + "."}
+	case errors.As(err, new(*topics.NotBackedUpError)): // by this status, the page offers to delete without the backup
+		return &problem{http.StatusFailedDependency, text, "Try again once the backup works."}
 	case code == kerr.UnknownTopicOrPartition:
 		return &problem{http.StatusNotFound, "The topic or partition does not exist.", "The Topics page lists those that do."}
 	case code == kerr.SecurityDisabled:

@@ -42,12 +42,11 @@ type purger struct {
 	moments   []time.Time        // the ends of the steps
 }
 
-// removal is a purge or a deletion.
+// removal is a purge or a deletion. The purger notes only those that have succeeded.
 type removal struct {
 	topic      string
 	start, end int64     // of the log before it
 	at         time.Time // of the response
-	warned     bool      // that the backup may lack records
 }
 
 func simulatePurges(seed uint64, h *history, totals *totals) {
@@ -78,7 +77,7 @@ func TestPurgesBesideABacklogLoseNoRecordAndSkipNoWork(t *testing.T) {
 			return err
 		}
 		deleteAfterAGap := func() error {
-			return errors.Join(p.write(ordersTopic, 3, 10), p.purge(ordersTopic), p.write(ordersTopic, 10, 10), p.delete(ordersTopic))
+			return errors.Join(p.leaveGap(ordersTopic), p.write(ordersTopic, 10, 10), p.delete(ordersTopic))
 		}
 		p.run(p.prepare, purgeInput, deleteAfterAGap, p.restoreElsewhere)
 	}
@@ -186,7 +185,7 @@ func (p *purger) writeBacklog(records, size int) error {
 	return nil
 }
 
-// operate begins shortly before or after the next cut. It stays within the ten deletions that get a snapshot each.
+// operate begins shortly before or after the next cut.
 func (p *purger) operate() error {
 	wait(p.ctx, purgeInterval+p.rng.between(-2*time.Second, 2*time.Second))
 
@@ -207,7 +206,7 @@ func (p *purger) operate() error {
 	return nil
 }
 
-// step writes to a topic, and then removes records of it in one of three ways.
+// step writes to a topic, and then removes records of it in one of four ways.
 func (p *purger) step(topic string) error {
 	if _, deleted := p.deletions[topic]; deleted {
 		wait(p.ctx, p.rng.between(0, 10*time.Second))
@@ -222,7 +221,9 @@ func (p *purger) step(topic string) error {
 		return err
 	}
 
-	switch pick(p.rng, "purge", "purge", "delete", "expire") {
+	switch pick(p.rng, "purge", "purge", "gap", "delete", "expire") {
+	case "gap":
+		return p.leaveGap(topic)
 	case "purge":
 		return p.purge(topic)
 	case "delete":
@@ -256,7 +257,7 @@ func (p *purger) purge(topic string) error {
 	return p.purgeBeside(topic, topic == ordersTopic || p.rng.chance(0.3))
 }
 
-// purgeBeside removes all records. Those that a producer adds after the purge's snapshot leave a gap in the backup.
+// purgeBeside removes all records. Those that a producer adds after the request are in no snapshot, and must stay.
 func (p *purger) purgeBeside(topic string, withProducer bool) error {
 	var producing sync.WaitGroup
 	var produceErr error
@@ -275,27 +276,52 @@ func (p *purger) purgeBeside(topic string, withProducer bool) error {
 	purged, err := p.remove("purge", topic, func() error { return p.deleteRecordsBelow(topic, -1) })
 	stop()
 	producing.Wait()
-	p.purges = append(p.purges, purged)
+	if purged != nil {
+		p.purges = append(p.purges, *purged)
+	}
 	return errors.Join(err, produceErr)
+}
+
+// leaveGap purges a topic without the backup, which then lacks at least its newest record.
+func (p *purger) leaveGap(topic string) error {
+	if err := p.write(topic, 1, 10); err != nil {
+		return err
+	}
+
+	p.w.history.add("operator", "purge of %s without the backup", topic)
+	return p.sendDeletion(p.leader(wire.TopicPartition{Topic: topic}), withoutBackup(recordsDeletion(topic, -1)))
 }
 
 func (p *purger) delete(topic string) error {
 	deleted, err := p.remove("deletion", topic, func() error { return p.deleteTopics(topic) })
-	p.deletions[topic] = deleted
+	if deleted != nil {
+		p.deletions[topic] = *deleted
+	}
 	return err
 }
 
-// remove sends a request. Only a faulty store is a reason to warn of it.
-func (p *purger) remove(kind, topic string, send func() error) (removal, error) {
+// remove sends a request, and returns nil if the backup has rejected it. Only a faulty store is a reason for that, and
+// the topic must then keep its records.
+func (p *purger) remove(kind, topic string, send func() error) (*removal, error) {
 	earlier := p.w.history.count()
 	start, end, ok := p.bounds(topic)
 	if !ok {
-		return removal{}, errReported
+		return nil, errReported
 	}
 
 	p.w.history.add("operator", "%s of %s, which has the offsets [%d, %d)", kind, topic, start, end)
-	if err := send(); err != nil {
-		return removal{}, fmt.Errorf("%s of %s: %w", kind, topic, err)
+	err := send()
+	rejected := errors.Is(err, errNotBackedUp) && p.faultyStore
+	if err != nil && !rejected {
+		return nil, fmt.Errorf("%s of %s: %w", kind, topic, err)
+	}
+
+	var startAfter int64
+	if rejected {
+		p.w.history.add("operator", "%s of %s: %v", kind, topic, err)
+		if startAfter, _, ok = p.bounds(topic); !ok {
+			return nil, errReported
+		}
 	}
 
 	// Retention does not wait for the backup, and may have run meanwhile.
@@ -306,12 +332,13 @@ func (p *purger) remove(kind, topic string, send func() error) (removal, error) 
 		start = max(start, offset)
 	}
 
-	r := removal{topic: topic, start: start, end: end, at: time.Now()}
-	r.warned = regexp.MustCompile(`deleting without a fresh backup.* topics=\[` + regexp.QuoteMeta(topic) + `\]`).MatchString(logged)
-	if r.warned && !p.faultyStore {
-		return r, fmt.Errorf("the %s of %s went ahead without a fresh backup, want one from a healthy store", kind, topic)
+	switch {
+	case startAfter > start:
+		return nil, fmt.Errorf("start of %s after a rejected %s = %d, want %d", topic, kind, startAfter, start)
+	case rejected:
+		return nil, nil
 	}
-	return r, nil
+	return &removal{topic: topic, start: start, end: end, at: time.Now()}, nil
 }
 
 // bounds returns the log start offset and the high watermark of a topic's first partition.

@@ -3,25 +3,20 @@ package simulation
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"barnabas/internal/protocol/wire"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // This file is the last part of a seed of TestBackup: several topics are purged and deleted in a row, while the store
-// is too slow for the backlog of one of them. The pending cut then holds the only copy of its purged records.
+// is slow for the backlog of one of them, and at times dead.
 
 const (
 	slowInterval = time.Minute // between cuts
 	heldTopic    = "held"
-	// heldBacklog is in records of a megabyte. It takes five chunks, and a purge waits for one or two.
+	// heldBacklog is in records of a megabyte. It takes five chunks, which is about as long as a purge waits.
 	heldBacklog = 37
 )
 
@@ -31,9 +26,9 @@ type slowPurger struct {
 	small  []string
 	latest string // the small topic of the last step
 
-	purging    sync.WaitGroup // the request for heldTopic, whose goroutine owns the next two fields
-	firstPurge time.Time      // of its response
-	purgeErr   error
+	purging   sync.WaitGroup // the request for heldTopic, whose goroutine owns the next two fields
+	heldPurge *removal       // the first that has succeeded
+	purgeErr  error
 }
 
 func simulateSlowStore(seed uint64, h *history, totals *totals) {
@@ -43,92 +38,26 @@ func simulateSlowStore(seed uint64, h *history, totals *totals) {
 }
 
 //race:off moves many megabytes
-func TestACutThatHoldsPurgedRecordsOutlastsLaterDeletions(t *testing.T) {
-	for name, next := range map[string]func(*slowPurger) error{
-		"another topic is deleted": func(p *slowPurger) error {
-			p.purging.Wait()
-			return p.removeSmall("delete", p.small[0])
-		},
-		"another topic is deleted during the wait": func(p *slowPurger) error { return p.removeSmall("delete", p.small[0]) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
-				h.start = time.Now()
-				p := startSlowPurger(seed, h, totals)
-				p.brokerDown = true
-
-				purgeBoth := func() error { return errors.Join(p.removeSmall("purge", p.small[0]), p.beginPurge(30_000)) }
-				p.run(p.prepare, purgeBoth, func() error { return next(p) }, p.restore)
-			}
-			runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
-		})
-	}
-}
-
-func TestADeletionWaitsForAKeptCutThatAHealthyStoreCompletes(t *testing.T) {
+func TestAPurgedBacklogOutlastsTheDeletionsAroundIt(t *testing.T) {
 	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
 		h.start = time.Now()
 		p := startSlowPurger(seed, h, totals)
+		p.brokerDown = true
 
-		// The purge of the small topic leaves a gap and a pending cut, and the other purge does not wait.
+		// The deletion of the small topic gives up the pending cut, because its newest records follow a gap.
 		operate := func() error {
-			if !p.eventually(p.healthy) || !p.create(heldTopic, 1, 1) || !p.create(p.small[0], 1, 2) || !p.backUpNow(nil) {
-				return errReported
+			err := errors.Join(p.beginPurge(30_000), p.removeSmall("gap", p.small[0]), p.removeSmall("delete", p.small[0]))
+			for range 3 {
+				if p.purging.Wait(); err == nil && p.heldPurge == nil {
+					err = p.beginPurge(30_000)
+				}
 			}
-			p.ids[p.small[0]] = p.w.tree.id(wire.TopicPartition{Topic: p.small[0]}).topicID.String()
-			err := errors.Join(p.write(heldTopic, 3, 10), p.removeSmall("purge", p.small[0]), p.beginPurge(0))
-			p.purging.Wait()
-
-			p.faultyStore = false // so a failed wait is an error
-			return errors.Join(err, p.removeSmall("delete", p.small[0]))
-		}
-		p.run(operate)
-	}
-	runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
-}
-
-//race:off moves many megabytes
-func TestAPurgeWithoutATimeoutKeepsItsCutToo(t *testing.T) {
-	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
-		h.start = time.Now()
-		p := startSlowPurger(seed, h, totals)
-
-		purgeBoth := func() error {
-			err := errors.Join(p.removeSmall("purge", p.small[0]), p.beginPurge(0))
-			p.purging.Wait()
-			if errors.Is(p.purgeErr, wire.RequestTimedOut) { // the purge goes ahead all the same
-				p.purgeErr = nil
+			if p.purging.Wait(); err == nil && p.heldPurge == nil {
+				err = errors.New("the purge was rejected four times, want that each attempt copies more")
 			}
 			return err
 		}
-		p.run(p.prepare, purgeBoth, func() error { return p.removeSmall("delete", p.small[0]) }, p.restore)
-	}
-	runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
-}
-
-//race:off moves many megabytes
-func TestACutThatHoldsPurgedRecordsOutlastsAnotherPartitionsFailure(t *testing.T) {
-	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
-		h.start = time.Now()
-		p := startSlowPurger(seed, h, totals)
-
-		// The backlog takes several rounds, and the first regular one fails the cut.
-		purge := func() error {
-			if err := errors.Join(p.write(p.small[0], 1, megabyte), p.write(heldTopic, heldBacklog, megabyte)); err != nil {
-				return err
-			}
-			p.slowChunksOf(heldTopic, 6*time.Second, p.small[0])
-			if err := p.beginPurge(30_000); err != nil {
-				return err
-			}
-			wait(p.ctx, slowInterval)
-
-			// The failed cut is no point to restore at, so only the newest snapshot has the records.
-			p.purging.Wait()
-			p.firstPurge = time.Time{}
-			return nil
-		}
-		p.run(p.prepare, purge, p.restore)
+		p.run(p.prepare, operate, p.restore)
 	}
 	runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
 }
@@ -160,7 +89,7 @@ func (p *slowPurger) prepare() error {
 		return errReported
 	}
 
-	p.slowChunksOf(heldTopic, p.rng.between(2600*time.Millisecond, 4500*time.Millisecond))
+	p.slowDown()
 	for _, name := range p.small {
 		if err := p.write(name, 3, 10); err != nil {
 			return err
@@ -169,7 +98,24 @@ func (p *slowPurger) prepare() error {
 	return p.write(heldTopic, heldBacklog, megabyte)
 }
 
-// operate can exceed the ten deletions that get a snapshot each.
+func (p *slowPurger) slowDown() {
+	p.slowChunksOf(heldTopic, p.rng.between(2600*time.Millisecond, 6*time.Second))
+}
+
+// changeStore makes the store dead, or slow again.
+func (p *slowPurger) changeStore() {
+	if p.rng.chance(0.6) {
+		p.w.history.add("store", "the store is slow")
+		p.slowDown()
+		return
+	}
+
+	mode := pick(p.rng, "down", "full")
+	p.w.history.add("store", "the store is %s", mode)
+	p.w.backups.SetFaults(storeFaults(mode, p.rng.fork()))
+}
+
+// operate can exceed the burst of deletions that get a round at once.
 func (p *slowPurger) operate() error {
 	defer p.purging.Wait()
 
@@ -183,8 +129,12 @@ func (p *slowPurger) operate() error {
 	}
 
 	for range 1 + p.rng.IntN(9) {
+		if p.rng.chance(0.3) {
+			p.changeStore()
+		}
+
 		var err error
-		if kind := pick(p.rng, "purge", "delete", "delete", heldTopic); kind == heldTopic {
+		if kind := pick(p.rng, "purge", "gap", "delete", "delete", heldTopic); kind == heldTopic {
 			err = p.purgeHeldAtRandom()
 		} else {
 			err = p.removeSmall(kind, p.pickSmall())
@@ -196,7 +146,7 @@ func (p *slowPurger) operate() error {
 	return nil
 }
 
-// pickSmall prefers the topic of the last step, whose purge may have left a gap.
+// pickSmall prefers the topic of the last step, which may have left a gap.
 func (p *slowPurger) pickSmall() string {
 	if p.latest == "" || p.rng.chance(0.3) {
 		p.latest = pick(p.rng, p.small...)
@@ -204,7 +154,7 @@ func (p *slowPurger) pickSmall() string {
 	return p.latest
 }
 
-// removeSmall writes to a small topic, and then deletes it, or purges it beside its producer.
+// removeSmall writes to a small topic, and then deletes it, leaves a gap, or purges it beside its producer.
 func (p *slowPurger) removeSmall(kind, topic string) error {
 	if _, deleted := p.deletions[topic]; deleted {
 		return nil
@@ -213,16 +163,19 @@ func (p *slowPurger) removeSmall(kind, topic string) error {
 	if err := p.write(topic, 1+p.rng.IntN(5), 10); err != nil {
 		return err
 	}
-	if kind == "delete" {
+	switch kind {
+	case "delete":
 		return p.delete(topic)
+	case "gap":
+		return p.leaveGap(topic)
 	}
 	return p.purgeBeside(topic, true)
 }
 
 // purgeHeldAtRandom at times returns before the response, so that other requests overlap.
 func (p *slowPurger) purgeHeldAtRandom() error {
-	// With the short timeout, the broker stops waiting before the controller does.
-	if err := p.beginPurge(pick[int32](p.rng, 30_000, 30_000, 6000)); err != nil {
+	// The request's timeout must not shorten the wait.
+	if err := p.beginPurge(pick[int32](p.rng, 30_000, 30_000, 1000)); err != nil {
 		return err
 	}
 
@@ -241,27 +194,40 @@ func (p *slowPurger) beginPurge(timeoutMs int32) error {
 		return err
 	}
 
-	request := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: timeoutMs}
-	request.Topics = []kmsg.DeleteRecordsRequestTopic{
-		{Topic: heldTopic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}},
+	start, end, ok := p.bounds(heldTopic)
+	if !ok {
+		return errReported
 	}
+
+	request := recordsDeletion(heldTopic, -1)
+	request.TimeoutMillis = timeoutMs
 	leader := p.leader(wire.TopicPartition{Topic: heldTopic})
 	p.w.history.add("operator", "purge of %s with a timeout of %d ms", heldTopic, request.TimeoutMillis)
 	p.purging.Go(func() {
-		p.purgeErr = p.sendDeletion(leader, request)
-		if p.firstPurge.IsZero() {
-			p.firstPurge = time.Now()
+		err := p.sendDeletion(leader, request)
+		p.w.history.add("operator", "purge of %s: %v", heldTopic, err)
+		if !errors.Is(err, errNotBackedUp) {
+			p.purgeErr = err
+		}
+		if err == nil && p.heldPurge == nil {
+			p.heldPurge = &removal{topic: heldTopic, start: start, end: end, at: time.Now()}
 		}
 	})
 	return nil
 }
 
-// restore expects the whole backlog, and of each deleted topic either its last record or a warning.
+// restore expects the whole backlog in the log or in the backup, and each other removal in the backup.
 func (p *slowPurger) restore() error {
 	p.purging.Wait()
 	if p.purgeErr != nil {
 		return fmt.Errorf("purge of %s: %w", heldTopic, p.purgeErr)
 	}
+	if p.heldPurge != nil {
+		p.purges = append(p.purges, *p.heldPurge)
+	} else if start, _, _ := p.bounds(heldTopic); start != 0 {
+		return fmt.Errorf("start of %s after only rejected purges = %d, want 0", heldTopic, start)
+	}
+
 	wait(p.ctx, slowInterval/2)
 	p.w.backups.SetFaults(nil)
 	if !p.backUpNow(nil) {
@@ -279,33 +245,5 @@ func (p *slowPurger) restore() error {
 		}
 	}
 
-	if err := p.checkRemoval(x, removal{topic: heldTopic, end: heldBacklog}, p.firstPurge); err != nil {
-		return fmt.Errorf("after the purge at %v: %w", p.firstPurge, err)
-	}
-	for _, topic := range slices.Sorted(maps.Keys(p.deletions)) {
-		if err := p.checkEnd(x, p.deletions[topic]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkEnd expects that a restore names a deleted topic's partition if it lacks its end, and only after a failed wait.
-func (p *purger) checkEnd(x backedUp, deleted removal) error {
-	got, err := p.restoreAt(x, deleted.topic, time.Time{})
-	if err != nil {
-		return err
-	}
-
-	named := slices.ContainsFunc(got.report.Warnings, func(w string) bool {
-		return strings.Contains(w, "may end early") && strings.HasSuffix(w, ": "+deleted.topic+"-0")
-	})
-	switch {
-	case got.end < deleted.end && !named:
-		return fmt.Errorf("restored end of %s = %d with the warnings %q, want %d or a warning that names the partition",
-			deleted.topic, got.end, got.report.Warnings, deleted.end)
-	case named && !deleted.warned:
-		return fmt.Errorf("warnings for %s = %q, want none about its end after a fresh backup", deleted.topic, got.report.Warnings)
-	}
-	return nil
+	return p.checkRemovals(x)
 }

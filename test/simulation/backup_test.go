@@ -19,7 +19,7 @@ const restorable = "restorable"
 
 // TestBackup destroys a cluster that runs the bank amid faults, and resumes the bank on its restore.
 // On another cluster, it then purges and deletes topics beside a backlog, and restores them one by one.
-// On a third, an even seed does so beside a store that is too slow for a purge's wait.
+// On a third, an even seed does so beside a store that is slow or dead.
 //
 //race:both divides its variants
 func TestBackup(t *testing.T) {

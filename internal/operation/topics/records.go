@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Ends returns the high watermarks of all partitions of topics, or an error if one is unknown.
@@ -54,13 +55,13 @@ type Emptied struct {
 
 // Empty deletes all committed records of topics, and returns the results with the first failure. It
 // deletes nothing unless the leader of every partition has responded.
-func Empty(ctx context.Context, k *kgo.Client, names ...string) (Emptied, error) {
+func Empty(ctx context.Context, k *kgo.Client, backup Backup, names ...string) (Emptied, error) {
 	ends, err := Ends(ctx, k, names...)
 	if err != nil {
 		return Emptied{}, err
 	}
 
-	results, err := DeleteRecords(ctx, k, ends)
+	results, err := DeleteRecords(ctx, k, backup, ends)
 	var uncommitted []string
 	for _, r := range results {
 		err = cmp.Or(err, r.Err)
@@ -79,20 +80,62 @@ func Empty(ctx context.Context, k *kgo.Client, names ...string) (Emptied, error)
 
 // DeleteRecords deletes the records below offsets, of which Latest means all. The error is set
 // only if no broker has responded.
-func DeleteRecords(ctx context.Context, k *kgo.Client, below kadm.Offsets) ([]kadm.DeleteRecordsResponse, error) {
-	done, err := kadm.NewClient(k).DeleteRecords(ctx, below)
-	shards, sharded := errors.AsType[*kadm.ShardErrors](err)
-	if err != nil && (!sharded || shards.AllFailed) {
-		return nil, err
+func DeleteRecords(ctx context.Context, k *kgo.Client, backup Backup, below kadm.Offsets) ([]kadm.DeleteRecordsResponse, error) {
+	if len(below) == 0 {
+		return nil, nil
 	}
+
+	done := kadm.DeleteRecordsResponses{}
+	request := &kmsg.DeleteRecordsRequest{TimeoutMillis: controllerTimeoutMillis}
+	for name, offsets := range below {
+		done[name] = map[int32]kadm.DeleteRecordsResponse{}
+		topic := kmsg.DeleteRecordsRequestTopic{Topic: name}
+		for index, o := range offsets {
+			partition := kmsg.DeleteRecordsRequestTopicPartition{Partition: index, Offset: o.At}
+			backup.mark(&partition.UnknownTags) // kgo drops the request's own tags when it divides it among the leaders
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+
+	var unanswered error
+	responded := false
+	for _, shard := range k.RequestSharded(ctx, request) {
+		if shard.Err != nil {
+			unanswered = cmp.Or(unanswered, shard.Err)
+			continue
+		}
+		responded = true
+		noteDeletions(done, shard.Resp.(*kmsg.DeleteRecordsResponse))
+	}
+	if !responded {
+		return nil, unanswered
+	}
+
 	results := done.Sorted()
 	for _, o := range below.Sorted() {
 		if _, ok := done.Lookup(o.Topic, o.Partition); !ok {
-			cause := cmp.Or[error](err, kerr.UnknownTopicOrPartition)
+			cause := cmp.Or[error](unanswered, kerr.UnknownTopicOrPartition)
 			results = append(results, kadm.DeleteRecordsResponse{Topic: o.Topic, Partition: o.Partition, Err: cause})
 		}
 	}
 	return results, nil
+}
+
+// noteDeletions adds a response's results to those of the topics that done has.
+func noteDeletions(done kadm.DeleteRecordsResponses, response *kmsg.DeleteRecordsResponse) {
+	for _, t := range response.Topics {
+		results, requested := done[t.Topic]
+		if !requested {
+			continue
+		}
+		for _, p := range t.Partitions {
+			results[p.Partition] = kadm.DeleteRecordsResponse{
+				Topic: t.Topic, Partition: p.Partition, LowWatermark: p.LowWatermark,
+				Err: cmp.Or(notBackedUp(t.Topic, &p.UnknownTags), kerr.ErrorForCode(p.ErrorCode)),
+			}
+		}
+	}
 }
 
 // ExplainPolicyViolation returns the causes of that error of DeleteRecords, whose response has no message.

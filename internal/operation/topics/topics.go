@@ -8,8 +8,6 @@ import (
 
 	"barnabas/internal/operation"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -86,17 +84,29 @@ func Grow(ctx context.Context, k kmsg.Requestor, list []Growth, validateOnly boo
 }
 
 // Delete deletes topics. It returns those that are deleted, also together with the first failure.
-func Delete(ctx context.Context, k *kgo.Client, names ...string) (deleted []string, err error) {
-	results, err := kadm.NewClient(k).DeleteTopics(ctx, names...)
+func Delete(ctx context.Context, k kmsg.Requestor, backup Backup, names ...string) (deleted []string, err error) {
+	request := kmsg.DeleteTopicsRequest{TimeoutMillis: controllerTimeoutMillis, TopicNames: names}
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+	}
+	backup.mark(&request.UnknownTags)
+	response, err := request.RequestWith(ctx, k)
 	if err != nil {
 		return nil, err
 	}
+
+	results := map[string]error{}
+	for _, t := range response.Topics {
+		if t.Topic != nil {
+			results[*t.Topic] = cmp.Or(notBackedUp(*t.Topic, &t.UnknownTags), operation.ResponseError(t.ErrorCode, t.ErrorMessage))
+		}
+	}
 	for _, name := range names {
-		switch result, ok := results[name]; {
+		switch failure, ok := results[name]; {
 		case !ok:
 			err = cmp.Or(err, errOmitted)
-		case result.Err != nil:
-			err = cmp.Or(err, operation.WithMessage(result.Err, result.ErrMessage))
+		case failure != nil:
+			err = cmp.Or(err, failure)
 		default:
 			deleted = append(deleted, name)
 		}

@@ -3,6 +3,7 @@ package forwarding
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"barnabas/internal/cluster/controller"
@@ -13,8 +14,8 @@ import (
 
 // Operations are what the active controller does for an administrator, with its own guards.
 type Operations interface {
-	// DeleteTopics returns an error for each topic. timeout is that of the client's request.
-	DeleteTopics(ctx context.Context, topics []Topic, timeout time.Duration) []error
+	// DeleteTopics returns an error for each topic. The caller has waited for the backup.
+	DeleteTopics(ctx context.Context, topics []Topic) []error
 	CreatePartitions(ctx context.Context, topic string, from int, added [][]int32) error
 	ElectLeaders(context.Context, controller.ElectionType, []wire.TopicPartition) ([]controller.PartitionError, error)
 	Reassign(context.Context, []controller.Reassignment) ([]controller.PartitionError, error)
@@ -41,7 +42,8 @@ type syncRequest struct {
 }
 
 type deleteRequest struct {
-	Topics  []Topic       `json:"topics"`
+	Topics []Topic `json:"topics"`
+	// Timeout is set only by release 0.12.0, which leaves the wait for the backup to the controller.
 	Timeout time.Duration `json:"timeout"`
 }
 
@@ -97,9 +99,10 @@ var (
 	})
 )
 
-// Handle adds the handlers with which this broker serves the others while it is the controller.
-func (f *Forwarder) Handle(handlers command.Handlers, own Operations, log *slog.Logger) {
-	s := server{own, log}
+// Handle adds the handlers with which this broker serves the others while it is the controller. backUp
+// returns nil once the backup has the topics.
+func (f *Forwarder) Handle(handlers command.Handlers, own Operations, backUp func(context.Context, []Topic) error, log *slog.Logger) {
+	s := server{own, backUp, log}
 	command.Handle(handlers, syncCommand, f.serveSync)
 	command.Handle(handlers, deleteCommand, s.deleteTopics)
 	command.Handle(handlers, growCommand, s.createPartitions)
@@ -120,13 +123,20 @@ func (f *Forwarder) serveSync(ctx context.Context, in syncRequest) (struct{}, er
 
 // server is the controller's end of a Remote.
 type server struct {
-	own Operations
-	log *slog.Logger
+	own    Operations
+	backUp func(context.Context, []Topic) error
+	log    *slog.Logger
 }
 
 func (s server) deleteTopics(ctx context.Context, in deleteRequest) ([]*service.Error, error) {
+	if in.Timeout > 0 {
+		if err := s.backUp(ctx, in.Topics); err != nil {
+			return slices.Repeat([]*service.Error{service.Reject(wire.KafkaStorageError, err.Error())}, len(in.Topics)), nil
+		}
+	}
+
 	results := make([]*service.Error, len(in.Topics))
-	for i, err := range s.own.DeleteTopics(ctx, in.Topics, in.Timeout) {
+	for i, err := range s.own.DeleteTopics(ctx, in.Topics) {
 		results[i] = service.ToError(s.log, "deleting topic "+in.Topics[i].Name, err)
 	}
 	return results, nil

@@ -3,7 +3,6 @@ package forwarding
 import (
 	"context"
 	"slices"
-	"time"
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
@@ -25,7 +24,7 @@ type Remote struct {
 }
 
 // DeleteTopics rejects the topics without an id (invariant 2).
-func (r *Remote) DeleteTopics(ctx context.Context, topics []Topic, timeout time.Duration) []error {
+func (r *Remote) DeleteTopics(ctx context.Context, topics []Topic) []error {
 	errs := make([]error, len(topics))
 	var withID []int
 	for i, t := range topics {
@@ -36,7 +35,7 @@ func (r *Remote) DeleteTopics(ctx context.Context, topics []Topic, timeout time.
 		}
 	}
 	for indexes := range slices.Chunk(withID, itemsPerCommand) {
-		request := deleteRequest{Timeout: timeout}
+		var request deleteRequest
 		for _, i := range indexes {
 			request.Topics = append(request.Topics, topics[i])
 			errs[i] = errUnknownOutcome

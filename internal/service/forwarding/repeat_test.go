@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"barnabas/internal/protocol/wire"
 )
@@ -16,7 +15,7 @@ type successor struct {
 	received []Topic
 }
 
-func (s *successor) DeleteTopics(_ context.Context, topics []Topic, _ time.Duration) (errs []error) {
+func (s *successor) DeleteTopics(_ context.Context, topics []Topic) (errs []error) {
 	s.received = topics
 	for range topics {
 		errs = append(errs, s.result)
@@ -39,7 +38,7 @@ func TestOnlyAnUnconfirmedDeletionByIDIsRepeated(t *testing.T) {
 	} {
 		next := &successor{result: c.second}
 		errs := []error{nil, wire.PolicyViolation, errUnknownOutcome, errUnknownOutcome}
-		RepeatDeletions(t.Context(), topics, errs, time.Second, func() (Operations, bool) { return next, true })
+		RepeatDeletions(t.Context(), topics, errs, func() (Operations, bool) { return next, true })
 		if len(next.received) != 1 || next.received[0] != topics[3] {
 			t.Errorf("the next controller received %v", next.received)
 		}

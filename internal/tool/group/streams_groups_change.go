@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 
@@ -68,7 +69,7 @@ func (t streamsTool) deleteTopics(names []string) error {
 	deleted, err := t.admin.DeleteTopics(t.Context, names...)
 	for _, d := range deleted.Sorted() {
 		if !errors.Is(d.Err, kerr.UnknownTopicOrPartition) {
-			err = cmp.Or(err, d.Err)
+			err = cmp.Or(err, operation.WithMessage(d.Err, d.ErrMessage))
 		}
 	}
 	if err != nil {

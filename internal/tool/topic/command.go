@@ -134,6 +134,7 @@ var topicActions = []cli.Action{
 		Details:  "The configs stay, and new records continue at the log end offset. It asks first on a terminal.",
 		Operands: "TOPIC[,TOPIC...]", Operand: "topic",
 		Options:  []string{"if-exists", "dry-run", "yes"},
+		Rare:     []string{"without-backup"},
 		Examples: []string{"barnabas topics empty orders --profile prod"},
 	},
 	{
@@ -141,7 +142,7 @@ var topicActions = []cli.Action{
 		Details:  "It asks first on a terminal. What is no legal topic name is read as a regular expression.",
 		Operands: "TOPIC[,TOPIC...]", Operand: "topic",
 		Options: []string{"if-exists", "dry-run", "yes"},
-		Rare:    []string{"zookeeper"},
+		Rare:    []string{"without-backup", "zookeeper"},
 		Examples: []string{
 			"barnabas topics delete invoices,refunds -b localhost:9092",
 			"barnabas topics delete 'ord.*' --dry-run",
@@ -154,7 +155,7 @@ var topicActions = []cli.Action{
 var partitionFilters = []string{"under-replicated-partitions", "under-min-isr-partitions", "at-min-isr-partitions", "unavailable-partitions"}
 
 var topicOptions = []cli.Option{
-	cli.Bootstrap, cli.CommandConfig, rebalance.ThrottleOption, cli.Yes, cli.DryRun,
+	cli.Bootstrap, cli.CommandConfig, rebalance.ThrottleOption, cli.Yes, cli.DryRun, withoutBackup,
 	{Name: "zookeeper", Arg: "host:port", Text: "Read and write this ZooKeeper in place of asking a broker, as Kafka's script did up to 2.8."},
 
 	{Name: "create", Text: "Create the topic."},
@@ -307,6 +308,7 @@ func checkOptionsOfAction(a *cli.Args, action string) error {
 		a.OnlyWith(action, []string{"describe"}, append(slices.Clone(partitionFilters), "topics-with-overrides")...),
 		a.Exclude("topics-with-overrides", partitionFilters...),
 		a.OnlyWith(action, []string{"describe", "alter", "empty", "delete"}, "if-exists"),
+		a.OnlyWith(action, []string{"empty", "delete"}, "without-backup"),
 		a.OnlyWith(action, []string{"create"}, "if-not-exists"),
 		a.OnlyWith(action, []string{"list"}, "long", "sort"),
 		a.Exclude("long", "zookeeper"),

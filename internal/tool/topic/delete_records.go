@@ -24,10 +24,11 @@ func DeleteRecordsCommand() *cli.Command {
 				"\t" + `{"version": 1, "partitions": [{"topic": "orders", "partition": 0, "offset": 100}]}` + "\n" +
 				"To delete all records of a topic, \"barnabas topics empty\" needs no file.",
 			Options:  []string{"offset-json-file", "dry-run", "yes"},
+			Rare:     []string{"without-backup"},
 			Examples: []string{"barnabas delete-records -f offsets.json --dry-run", "barnabas delete-records -f offsets.json --profile prod"},
 		}},
 		Options: []cli.Option{
-			cli.Bootstrap, cli.CommandConfig, cli.Yes, cli.DryRun,
+			cli.Bootstrap, cli.CommandConfig, cli.Yes, cli.DryRun, withoutBackup,
 			{Name: "offset-json-file", Aliases: []string{"f"}, Arg: "file", Required: true,
 				Text: `A JSON file whose list "partitions" has a "topic", a "partition" and the first "offset" to keep in each entry.`},
 		},
@@ -54,7 +55,7 @@ func runDeleteRecords(c *cli.Call) error {
 		}
 
 		c.Printf("Executing records delete operation\n")
-		results, err := topics.DeleteRecords(c.Context, k, offsets)
+		results, err := topics.DeleteRecords(c.Context, k, backupChoice(c), offsets)
 		if err != nil {
 			return err
 		}
@@ -131,7 +132,11 @@ func printDeleted(c *cli.Call, results []kadm.DeleteRecordsResponse) error {
 func printDeletionHints(c *cli.Call, results []kadm.DeleteRecordsResponse) {
 	printed := map[string]bool{}
 	for _, r := range results {
-		if hint := deletionHint(r); hint != "" && !printed[hint] {
+		hint := deletionHint(r)
+		if isNotBackedUp(r.Err) {
+			hint = explainBackup(c, r.Err, "delete-records", "--offset-json-file", c.Args.Text("offset-json-file")).Error()
+		}
+		if hint != "" && !printed[hint] {
 			printed[hint] = true
 			fmt.Fprintln(c.Err, hint)
 		}
@@ -146,7 +151,7 @@ func deletionHint(r kadm.DeleteRecordsResponse) string {
 			"schema registry. The broker setting " + wire.SchemasGuardProperty + "=false lifts the registry's guard."
 	case errors.Is(r.Err, kerr.PolicyViolation):
 		return topics.ExplainPolicyViolation(r.Topic)
-	case errors.Is(r.Err, kerr.KafkaStorageError):
+	case errors.Is(r.Err, kerr.KafkaStorageError) && !isNotBackedUp(r.Err):
 		return "The leader could not save the deletion, because its disk is full or has failed. The records may be hidden now, " +
 			"but can return at a restart. Free some space or repair the disk, and repeat the command."
 	case errors.Is(r.Err, kerr.RequestTimedOut):

@@ -3,8 +3,6 @@
 package backup
 
 import (
-	"cmp"
-	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -112,23 +110,4 @@ func TestADryRunAndARestoreAgreeAndNameTheQueues(t *testing.T) {
 	}
 	empty.Succeeds(restore+" --removed-records include", "scratch 0 0 "+end[1]+" ",
 		"unless they use a topic or group below", "Share groups whose finished jobs can run again (1): workers")
-}
-
-func TestARestoreSaysSinceWhenADeletedTopicCanLackRecords(t *testing.T) {
-	c, _, _ := single(t, "backup.max.lag.ms=3600000")
-	for i := range 21 {
-		c.CreateTopic(fmt.Sprint("idle", i), 1)
-	}
-	c.Produce("idle20", "a=1")
-	takeSnapshot(c.User)
-	for i := range 21 { // the last does not wait for the backup
-		deleted, err := c.SharedAdmin().DeleteTopic(c.Context(), fmt.Sprint("idle", i))
-		fixture.Check(t, cmp.Or(err, deleted.Err))
-	}
-
-	for _, restore := range []string{"restore --topic idle20 --as back --dry-run", "restore --topic idle20 --as back"} {
-		report := c.Succeeds(restore, "may end early", "but only records written after 20", "can be missing: idle20-0")
-		fixture.Lacks(t, report, "before you delete")
-	}
-	fixture.Equal(t, c.Read("back", 0), "0:a=1")
 }

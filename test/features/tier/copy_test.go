@@ -53,7 +53,7 @@ func TestACopyThatStartsBeforeTheOriginalChangesNoStore(t *testing.T) {
 		produceValues(t, drill, "drill", 1)
 		drill.mustRun(t, "configs --alter --topic cold --add-config retention.ms=1")
 		drill.mustRun(t, "configs --alter --topic disabled --add-config remote.storage.enable=false")
-		drill.mustRun(t, "topics --delete --topic deleted")
+		drill.mustRun(t, "topics --delete --topic deleted --without-backup")
 		drill.Kill()
 		drill.Restart(t)
 		real.Until(t, time.Minute, "the copy is reported, which takes several rounds", func() bool {

@@ -1,5 +1,5 @@
 // The dialogs that change a topic.
-import { post } from "../api.js";
+import { post, problemOf } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { plural } from "../format.js";
@@ -85,6 +85,29 @@ export const growTopic = (view, { name, partitions }) =>
     },
   });
 
+/** The status of a deletion that the brokers have rejected, because their backup may lack records. */
+const NOT_BACKED_UP = 424;
+
+/**
+ * Sends a deletion. If the backup rejects it, the next step offers to delete without the backup.
+ * @type {(name: string, send: (body: object) => Promise<{ message: string }>) => import("../dialog.js").Form["submit"]}
+ */
+const submitDeletion = (name, send) => async (field) => {
+  try {
+    return await send({ name, confirm: field("confirm") });
+  } catch (error) {
+    const { status, message, hint } = problemOf(error);
+    if (status !== NOT_BACKED_UP) throw error;
+    return {
+      title: `The backup of ${name} is incomplete`,
+      action: "Delete without backup",
+      confirm: name,
+      body: () => notice("bad", message, `${hint} If you go on, the records that it lacks are lost for good.`),
+      submit: (again) => send({ name, confirm: again("confirm"), withoutBackup: true }),
+    };
+  }
+};
+
 /** @type {(view: View, topic: Topic) => void} */
 export const emptyTopic = (view, { name, partitions }) =>
   openDialog(view, {
@@ -97,7 +120,7 @@ export const emptyTopic = (view, { name, partitions }) =>
         "This cannot be undone.",
         `All records in ${plural(partitions, "partition")} are deleted. The topic and its configuration remain.`,
       ),
-    submit: (field) => post("empty-topic", { name, confirm: field("confirm") }),
+    submit: submitDeletion(name, (body) => post("empty-topic", body)),
   });
 
 /** @type {(view: View, topic: Topic) => void} */
@@ -107,9 +130,9 @@ export const deleteTopic = (view, { name }) =>
     action: "Delete topic",
     confirm: name,
     body: () => notice("warn", "This cannot be undone.", "The topic is deleted with its records and configuration."),
-    submit: async (field) => {
-      const outcome = await post("delete-topic", { name, confirm: field("confirm") });
+    submit: submitDeletion(name, async (body) => {
+      const outcome = await post("delete-topic", body);
       location.hash = href("topics");
       return outcome;
-    },
+    }),
   });
