@@ -123,7 +123,7 @@ func (c crowded) List(ctx context.Context, prefix string) iter.Seq2[bucket.Objec
 	return func(yield func(bucket.Object, error) bool) {
 		for i, p := range c.topic.Partitions {
 			for offset := range p.Copy.End {
-				k := chunk{"t", int32(i), "run", offset, offset + 1, offset, 0}
+				k := chunk{"t", int32(i), "run", offset, offset + 1, offset, 0, false}
 				if !yield(bucket.Object{Key: k.key(), Size: 200}, nil) {
 					return
 				}
@@ -146,7 +146,7 @@ func TestSweepHoldsNoWholeListing(t *testing.T) {
 	}
 	a := newStore(t).add("b", last)
 	var peak int64
-	a.store = crowded{a.store, last.Topics["t"], &peak}
+	a.store.Store = crowded{a.store.Store, last.Topics["t"], &peak}
 	before := liveHeap()
 	r := a.sweep(t.Context(), last, time.Hour, false, newRereader(0, place{}, time.Now()))
 	must(t, r.err)

@@ -40,7 +40,7 @@ func TestGapGrowsOnlyToFitItsMarkers(t *testing.T) {
 		must(t, err)
 		data = append(data, batch...)
 	}
-	k := chunk{"t", 0, "run", 1, 7, 1, checksum(data)} // offset 0 is missing
+	k := chunk{"t", 0, "run", 1, 7, 1, checksum(data), false} // offset 0 is missing
 	_, err := bucket.Write(t.Context(), a.store, k.key(), data, bucket.Condition{})
 	must(t, err)
 	l := &layout{archive: a, end: 7, extents: []extent{{stored{chunk: k}, 1, 7}}}

@@ -19,9 +19,9 @@ const (
 	sweepRequests = 8
 )
 
-// join concatenates sorted chunks that continue one another, so that no batch is repeated within a result. It begins a
-// new chunk at a gap, at another run, and once a chunk has grown beyond mergedBytes. In the last case, the two results
-// may overlap.
+// join concatenates the batches of sorted chunks that continue one another, so that none is repeated within a result.
+// The results are clear chunks. It begins a new one at a gap, at another run, and once a chunk has grown beyond
+// mergedBytes. In the last case, the two results may overlap.
 func join(parts []loaded) (joined []loaded) {
 	for _, p := range parts {
 		n := len(joined)
@@ -44,8 +44,20 @@ func join(parts []loaded) (joined []loaded) {
 		k.data = append(k.data, p.data[repeated:]...)
 		k.end = p.end
 	}
-	for i := range joined {
-		joined[i].crc = checksum(joined[i].data)
+	for i, k := range joined {
+		joined[i] = clearChunk(k.chunk, k.data)
+	}
+	return joined
+}
+
+// rejoin is join with results that are ready to be stored. Chunks of a sealed run can be from a round whose snapshot
+// the sweep does not know yet.
+func (s *sweep) rejoin(parts []loaded) []loaded {
+	joined := join(parts)
+	for i, k := range joined {
+		if s.last.Sealed || isSealedRun(k.run) {
+			joined[i] = s.store.seal(k)
+		}
 	}
 	return joined
 }
@@ -97,7 +109,7 @@ func (s *sweep) merge(ctx context.Context, group []stored) error {
 	if err != nil {
 		return err
 	}
-	joined := join(parts)
+	joined := s.rejoin(parts)
 	if len(joined) != 1 {
 		return errors.New("the store lists objects as smaller than they are")
 	}

@@ -92,7 +92,7 @@ func chunkOf(id partitionID, first, end, seq int64) loaded {
 	for offset := first; offset < end; offset++ {
 		data = append(data, batchAt(id, offset)...)
 	}
-	return loaded{chunk{id.topicID, int32(id.index), "run", first, end, seq, checksum(data)}, data}
+	return loaded{chunk{id.topicID, int32(id.index), "run", first, end, seq, checksum(data), false}, data}
 }
 
 // round gives each partition a record, and spreads them over some packs.

@@ -34,7 +34,7 @@ func TestWhichChunksAreMerged(t *testing.T) {
 	plan := func(start, size int64, first func(i int64) int64) (sizes []int) {
 		var chunks []stored
 		for i := range int64(20) {
-			chunks = append(chunks, stored{chunk: chunk{"t", 0, "run", first(i), first(i) + 1, i, 0}, size: size})
+			chunks = append(chunks, stored{chunk: chunk{"t", 0, "run", first(i), first(i) + 1, i, 0, false}, size: size})
 		}
 		c := copied(start, 100, minute(1)).Copy
 		for _, group := range planMerges(&c, chunks) {

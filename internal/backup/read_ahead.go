@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	"barnabas/internal/bucket"
 	"barnabas/internal/mirror"
 )
 
@@ -132,7 +131,7 @@ func (l *layout) dropDownloads(before int) {
 // minPooledBytes keeps small chunks out of large buffers, which the budget would not count.
 const minPooledBytes = chunkBytes * 3 / 4
 
-func readPooled(ctx context.Context, store bucket.Store, k stored) ([]byte, error) {
+func readPooled(ctx context.Context, store *keyedStore, k stored) ([]byte, error) {
 	var buffer []byte
 	if k.size >= minPooledBytes {
 		buffer = *chunkBuffers.Get().(*[]byte)

@@ -39,7 +39,7 @@ func TestMergesHideNothingFromAListingThatLags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel(t, 1)
 		m.Store = lagging{m.Store}
-		m.archive.store = lagging{m.archive.store}
+		m.archive.store = &keyedStore{Store: lagging{m.archive.store}, key: m.archive.store.key}
 		for range minMerged + 2 { // packs are merged and unpacked, and then chunks are merged
 			m.round(2)
 			<-time.After(maxPackAge)
@@ -99,9 +99,9 @@ func TestSourcesStayForTheGracePeriodAndWhileTheirResultIsMissing(t *testing.T) 
 }
 
 func TestNextControllerFindsAllSourcesOfAnInterruptedMerge(t *testing.T) {
-	chunks := []stored{{chunk: chunk{"t", 0, "run", 0, 10, 9, 0}, size: mergedBytes}}
+	chunks := []stored{{chunk: chunk{"t", 0, "run", 0, 10, 9, 0, false}, size: mergedBytes}}
 	for i := range int64(10) {
-		chunks = append(chunks, stored{chunk: chunk{"t", 0, "run", i, i + 1, i, 0}, size: mergedBytes / 10})
+		chunks = append(chunks, stored{chunk: chunk{"t", 0, "run", i, i + 1, i, 0, false}, size: mergedBytes / 10})
 	}
 	c := copied(0, 10, minute(1)).Copy
 	if groups := planMerges(&c, chunks); len(groups) != 1 || !slices.Equal(groups[0], chunks) {

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/bucket"
 	"barnabas/internal/sys/semaphore"
 )
 
@@ -51,7 +50,7 @@ var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // chunkWriter stores the chunks of one request concurrently. The request's goroutine owns it.
 type chunkWriter struct {
-	store   bucket.Store
+	store   *keyedStore
 	verify  func() error // checks the store's mark; nil once it has
 	fail    context.CancelCauseFunc
 	writing sync.WaitGroup
@@ -72,25 +71,27 @@ func (w *chunkWriter) start(ctx context.Context, k *loaded, release func()) {
 	w.writing.Go(func() {
 		defer release()
 
-		if err := k.write(ctx, w.store); err != nil { // the HTTP client may still be reading the buffer
+		stored := w.store.sealIfDue(*k)
+		if err := stored.write(ctx, w.store); err != nil { // the HTTP client may still be reading the buffer
 			w.fail(err)
 			return
 		}
 
-		chunkBuffers.Put(&k.data)
+		chunkBuffers.Put(&stored.data)
 	})
 }
 
 // serveUpload uploads the next chunks of a partition that this broker leads, and responds once all are stored. A
 // problem of the partition is reported in the response's state, and a failure of the store as an error.
 func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadResponse, error) {
-	if s.o.Settings == nil {
-		return uploadResponse{}, ErrDisabled
+	store, err := s.storeForUpload(r.Backup, r.Fingerprint)
+	if err != nil {
+		return uploadResponse{}, err
 	}
 
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	w := &chunkWriter{store: s.o.Settings.storeOf(r.Backup), fail: fail}
+	w := &chunkWriter{store: store, fail: fail}
 	w.verify = func() error { return s.verify(ctx, w.store) }
 
 	response := s.readChunks(ctx, r, w)

@@ -26,11 +26,12 @@ const (
 // packRequest asks a leader to write one pack, for those of the partitions whose new records fit into one small
 // chunk.
 type packRequest struct {
-	Backup     string
-	Seq        int64
-	Time       time.Time
-	MaxBytes   int
-	Partitions []uploadRequest
+	Backup      string
+	Seq         int64
+	Time        time.Time
+	MaxBytes    int
+	Partitions  []uploadRequest
+	Fingerprint string `json:",omitzero" since:"4"` // as in each of them
 }
 
 // packResponse is for the first partitions of the request, and at least for one. Those with a nil
@@ -39,8 +40,9 @@ type packResponse []*uploadResponse
 
 // servePack stores the small chunks of many partitions as one object, so that they cost one write.
 func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, error) {
-	if s.o.Settings == nil {
-		return nil, ErrDisabled
+	store, err := s.storeForUpload(q.Backup, q.Fingerprint)
+	if err != nil {
+		return nil, err
 	}
 
 	// The response may cover only the first partitions, which bounds the memory and time of one request. The
@@ -52,7 +54,7 @@ func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, e
 		response, k := s.uploadSmall(ctx, r)
 		responses = append(responses, response)
 		if k != nil {
-			chunks = append(chunks, *k)
+			chunks = append(chunks, store.sealIfDue(*k))
 			size += len(k.data)
 		}
 		if size >= q.MaxBytes || time.Now().After(deadline) {
@@ -62,7 +64,7 @@ func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, e
 
 	// A response counts only once its chunk is stored, so a failed write fails the whole request.
 	if len(chunks) > 0 {
-		if err := s.writeChunks(ctx, q, chunks); err != nil {
+		if err := s.writeChunks(ctx, store, q, chunks); err != nil {
 			return nil, err
 		}
 	}
@@ -91,8 +93,7 @@ func (s *Service) uploadSmall(ctx context.Context, r uploadRequest) (*uploadResp
 }
 
 // writeChunks checks the store's mark, and stores the chunks as a pack. A single chunk becomes an object of its own.
-func (s *Service) writeChunks(ctx context.Context, q packRequest, chunks []loaded) error {
-	store := s.o.Settings.storeOf(q.Backup)
+func (s *Service) writeChunks(ctx context.Context, store *keyedStore, q packRequest, chunks []loaded) error {
 	if err := s.verify(ctx, store); err != nil {
 		return err
 	}
@@ -143,7 +144,7 @@ func splitTasks(tasks []*task) (batches [][]*task) {
 // packBatch sends pack requests for one batch of splitTasks, and returns the tasks that still need upload requests of
 // their own in this round.
 func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (remaining []*task) {
-	q := packRequest{Backup: r.archive.name, Seq: r.next.Seq, Time: r.next.Time, MaxBytes: chunkBytes}
+	q := packRequest{Backup: r.archive.name, Seq: r.next.Seq, Time: r.next.Time, MaxBytes: chunkBytes, Fingerprint: r.fingerprint}
 	for _, t := range tasks {
 		q.Partitions = append(q.Partitions, t.request)
 		q.MaxBytes = min(q.MaxBytes, t.request.MaxBytes)

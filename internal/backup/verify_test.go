@@ -79,7 +79,7 @@ func TestVerifyRejectsWhatARestoreCannotAppend(t *testing.T) {
 		s := newStore(t)
 		a := s.add("b", cutSnapshot(2))
 		addChunk(t, a, 1)
-		must(t, loaded{chunk{"t", 0, "run", 10, 20, 2, checksum(c.data)}, c.data}.write(t.Context(), a.store))
+		must(t, loaded{chunk{"t", 0, "run", 10, 20, 2, checksum(c.data), false}, c.data}.write(t.Context(), a.store))
 
 		results, err := s.Verify(t.Context(), Selection{})
 		must(t, err)

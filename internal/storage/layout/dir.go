@@ -26,6 +26,10 @@ func OrphanedIndexes(entries []fs.DirEntry, bases []int64) (names []string) {
 	return names
 }
 
+// LogDirMode is the mode of a new log directory, before the umask. It keeps other users from the records, whatever the
+// modes of the files below it.
+const LogDirMode = 0o770
+
 func LockDir(fsys vfs.FS, path string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(path, lockFile))
 	if errors.Is(err, vfs.ErrLocked) {

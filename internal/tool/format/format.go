@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/cluster/bootstrap"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tool/cli"
@@ -125,7 +126,7 @@ func formatDirectories(c *cli.Call) error {
 		if !c.JSON {
 			c.Printf("Formatting %s directory %s with metadata.version %s.\n", purpose(node, dir), dir, node.IBP())
 		}
-		if err := vfs.MkdirAllSynced(vfs.OS, dir, 0o755); err != nil {
+		if err := vfs.MkdirAllSynced(vfs.OS, dir, layout.LogDirMode); err != nil {
 			return err
 		}
 		if err := vfs.WriteFileAtomic(vfs.OS, filepath.Join(dir, bootstrap.FileName), f.Encode(), 0o600, true); err != nil {

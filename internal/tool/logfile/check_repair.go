@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tool/cli"
@@ -43,7 +44,7 @@ func newRepair(k *checker, to string, dirs []string) (*repairer, error) {
 			return nil, cli.Usage("--repair-to %s: the copy must not be inside %s or contain it", to, dir)
 		}
 	}
-	if err := os.MkdirAll(to, 0o755); err != nil {
+	if err := os.MkdirAll(to, layout.LogDirMode); err != nil {
 		return nil, err
 	}
 	entries, err := os.ReadDir(to)
@@ -71,7 +72,7 @@ func (r *repairer) dir(dir string, i, of int) string {
 var kept = []string{"meta.properties", "log-start-offset-checkpoint", "replication-offset-checkpoint", "partition.metadata", "leader-epoch-checkpoint"}
 
 func (r *repairer) files(from, to string) error {
-	if err := os.MkdirAll(to, 0o755); err != nil {
+	if err := os.MkdirAll(to, layout.LogDirMode); err != nil {
 		return err
 	}
 	keeper := filepath.Join(from, config.KeeperSubdirectory)

@@ -3,9 +3,9 @@
 package backup
 
 import (
+	"crypto/rand"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,21 +17,34 @@ import (
 )
 
 func TestCopyOfACompactedTopicShrinks(t *testing.T) {
-	c, _, root := single(t, "backup.max.lag.ms=1000", "backup.retention.ms=1000")
+	c, b, root := single(t, "backup.max.lag.ms=1000", "backup.retention.ms=1000")
 	c.Run("topics create --topic t --config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0")
-	c.Produce("t", "a=superseded", "b=untouched")
+	const superseded = 10_000 // bytes
+	c.Produce("t", "a="+incompressible(superseded), "b=untouched")
 	takeSnapshot(c.User)
 	c.Produce("t", "a=current")
 	takeSnapshot(c.User)
 	c.Produce("t", "roll=1")
 	real.Until(t, time.Minute, "a copy without the old value", func() bool {
-		var all string
+		size := 0
 		for _, file := range chunks(root) {
 			data, _ := os.ReadFile(file) // it may have expired
-			all += string(data)
+			size += len(data)
 		}
-		return !strings.Contains(all, "superseded") && strings.Contains(all, "untouched") && strings.Contains(all, "current")
+		return size > 0 && size < superseded/2
 	})
+
+	b.Stop() // or it would expire the snapshot during the restore
+	fresh := fixture.Single(t, small()...)
+	fresh.Run("restore --topic t --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root))
+	fixture.Equal(t, fresh.Read("t", 0)[:2], "1:b=untouched", "2:a=current")
+}
+
+func incompressible(size int) (text string) {
+	for len(text) < size {
+		text += rand.Text()
+	}
+	return text
 }
 
 func TestTieredTopicIsRestoredWithoutItsRemoteStore(t *testing.T) {
