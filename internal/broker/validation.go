@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/registry"
 	"barnabas/internal/registry/validation"
 	"barnabas/internal/sys/admission"
@@ -29,5 +30,24 @@ func (b *Broker) loadSchemas(context.Context) error {
 	unsubscribe := b.config.Subscribe(load)
 	b.onClose("loading schemas", func() error { unsubscribe(); return nil })
 	load(nil, b.config.Load())
+
+	b.ReportProblems("the schemas of validating topics", func(ctx context.Context) ([]problem.Problem, error) {
+		return b.validator.Problems(ctx, b.validatingTopics())
+	})
 	return nil
+}
+
+// validatingTopics returns the rules of the topics that validate schemas and have a replica here.
+func (b *Broker) validatingTopics() map[string]*config.SchemaRules {
+	topics := map[string]*config.SchemaRules{}
+	for _, name := range b.configs.TopicsWhere(config.AsksForValidation) {
+		t := b.replicas.Topic([]byte(name))
+		if t == nil {
+			continue
+		}
+		if c := t.Config(); c != nil && c.Schemas != nil {
+			topics[name] = c.Schemas
+		}
+	}
+	return topics
 }

@@ -33,6 +33,8 @@ var runbooks = []struct {
 	{symptom: "Records are missing after an election", title: "Truncated records", page: "docs/recover/set-aside.md"},
 	{symptom: "Records cannot be decoded", title: "Protecting schemas", page: "docs/operate/copies/schemas.md#if-the-topic-is-lost"},
 	{symptom: "A topic stores records that do not fit its schema", title: "Turn it on", page: "docs/develop/validation.md#turn-it-on"},
+	{symptom: "A topic that validates schemas stores nothing, and its producers retry",
+		title: "An unusable schema", page: "docs/reference/validation.md#an-unusable-schema"},
 	{symptom: "Transactions hang or were aborted", title: "After a possible loss", page: "docs/operate/durability.md#after-a-possible-loss"},
 	{symptom: "A disk has failed, or replicas do not move", title: "Scaling", page: "docs/operate/scaling/README.md"},
 	{symptom: "A node keeps its old certificate", title: "Change a CA", page: "docs/operate/security/tls.md#change-a-ca"},

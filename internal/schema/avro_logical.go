@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -101,34 +100,6 @@ func (t *avroType) appendLogical(out []byte, text string) ([]byte, error) {
 		return nil, errors.New("expected 32 hexadecimal digits")
 	}
 	return append(out, data...), nil
-}
-
-// decimal is the number digits / 10^scale.
-type decimal struct {
-	negative bool
-	digits   string // without leading zeros, so empty for 0
-	scale    int
-}
-
-func parseDecimal(text string) (d decimal, ok bool) {
-	mantissa, exponent, scientific := strings.Cut(strings.ToLower(text), "e")
-	power, err := strconv.ParseInt(exponent, 10, 33)
-	if mantissa, d.negative = strings.CutPrefix(mantissa, "-"); !d.negative {
-		mantissa = strings.TrimPrefix(mantissa, "+")
-	}
-	whole, fraction, _ := strings.Cut(mantissa, ".")
-	digits := whole + fraction
-	d.digits, d.scale = strings.TrimLeft(digits, "0"), len(fraction)-int(power)
-	return d, digits != "" && strings.Trim(digits, "0123456789") == "" && (err == nil || !scientific)
-}
-
-// reduced drops trailing zeros, so that equal numbers are equal values.
-func (d decimal) reduced() decimal {
-	digits := strings.TrimRight(d.digits, "0")
-	if digits == "" {
-		return decimal{}
-	}
-	return decimal{d.negative, digits, d.scale - (len(d.digits) - len(digits))}
 }
 
 // unscaled returns the integer d * 10^scale, unless it has a fraction or more than precision digits.

@@ -18,7 +18,7 @@
 //
 //  1. A [Registry] contacts only the addresses of its properties. It follows no redirect,
 //     and no schema can make it, or a [Load], open a URL.
-//  2. Parsing, comparing, decoding and encoding are bounded by the constants of limits.go and json_cost.go.
+//  2. Parsing, comparing, decoding and encoding are bounded by the constants of limits.go.
 //     Input is measured before a library, which has no such bounds, sees it.
 //  3. A payload is decoded whole or not at all, and trailing bytes are an error. Only a
 //     Protobuf field that the schema lacks is left out, and [Decoded] says so.
@@ -31,7 +31,8 @@
 //     If the registry shows that the id may stand for another schema, [Decoded] says so.
 //  8. An import has the subject that every release gives it, since ACLs name that. A JSON Schema
 //     gets another only after that subject has rejected it, and keeps it from then on.
-//  9. A [Check] of JSON accepts a record without the library only if it is valid. Only the library calls one invalid.
+//  9. A [Check] of JSON counts its steps and charges each operation by its size, so that neither load nor a
+//     pause changes a verdict. Only a backtracking pattern, which cannot be counted, is charged CPU time.
 //
 // The package starts no goroutine, but the library of backtracking patterns runs a clock while
 // they are in use. A Registry's lock guards its cache and is not held
@@ -45,8 +46,8 @@
 //
 // # Tests
 //
-// protoc, Wire and protobufjs are the oracles for Protobuf, in test/features/registry. A validator
-// tries to disprove the verdicts on generated JSON Schemas. Java Avro is the oracle for Avro:
+// protoc, Wire and protobufjs are the oracles for Protobuf, in test/features/registry. Another validator
+// checks our own on generated JSON Schemas, and tries to disprove that they are compatible. Java Avro is the oracle for Avro:
 // go test -tags soak ./internal/schema checks the recorded
 // verdicts and 50,000 new pairs, and -update records again.
 package schema

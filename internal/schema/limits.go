@@ -3,7 +3,6 @@ package schema
 import (
 	"errors"
 	"fmt"
-	"time"
 )
 
 // MaxSize is the limit, in bytes, on the text of one schema.
@@ -36,6 +35,10 @@ const (
 	maxSteps = 1_000_000
 
 	maxCheckedJSON = 8 << 20
+	// maxCheckSteps bounds a Full Check of one record. On the costliest inputs, a step takes about 10 ns.
+	maxCheckSteps = 50_000_000
+	// maxApplied bounds the schemas that are being applied within each other, and so the stack.
+	maxApplied = 10_000
 
 	maxPayload = 1 << 20
 	maxValues  = 250_000 // in the JSON of a record to encode
@@ -53,26 +56,17 @@ var (
 // ErrTooCostly matches the errors of work that exceeds a limit. They do not say whether the input is valid.
 var ErrTooCostly = errors.New("it exceeds a limit")
 
-// ErrDeadline is the ErrTooCostly of work that has passed its deadline.
-var ErrDeadline error = limitError("validating it takes too long")
-
 // limitError is an ErrTooCostly with a text of its own.
 type limitError string
 
 func (e limitError) Error() string      { return string(e) }
 func (limitError) Is(target error) bool { return target == ErrTooCostly }
 
-// stepsPerClock is how many steps may pass before a deadline is noticed.
-const stepsPerClock = 4096
-
 // budget counts work against a limit.
 type budget struct {
 	limit, used int
 	exceeded    string // the error's format, with a verb for the limit
 	bytes       int    // the limit as memory, if it counts tokens
-
-	deadline time.Time // optional
-	clocked  int       // used, when the deadline was last checked
 }
 
 // memoryBudget returns the tokens that fit into some bytes.
@@ -92,22 +86,12 @@ func stepBudget(activity string) *budget {
 func (b *budget) spend(n int) error {
 	b.used += n
 	switch {
-	case b.used <= b.limit && b.used-b.clocked < stepsPerClock:
-		return nil
 	case b.used <= b.limit:
-		return b.checkDeadline()
+		return nil
 	case b.bytes > 0:
 		return fmt.Errorf("%w: more than %d MiB with its references", ErrMemory, b.bytes>>20)
 	}
 	return limitError(fmt.Sprintf(b.exceeded, b.limit))
-}
-
-func (b *budget) checkDeadline() error {
-	if !b.deadline.IsZero() && time.Now().After(b.deadline) {
-		return ErrDeadline
-	}
-	b.clocked = b.used
-	return nil
 }
 
 // spendDocument charges a memory budget for the text of a schema, before it is parsed.

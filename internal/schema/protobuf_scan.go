@@ -15,9 +15,10 @@ type wireScan struct {
 	left  *budget
 	types *dynamicpb.Types // optional; resolves extensions and the content of an Any
 
-	fieldCost   int  // of each value
-	messageCost int  // of each message, beside its fields
-	printing    bool // whether to add what JSON repeats: bytes, and the names of fields and symbols
+	fieldCost     int  // of each value
+	messageCost   int  // of each message, beside its fields
+	groupByteCost int  // of each byte of a group
+	printing      bool // whether to add what JSON repeats: bytes, and the names of fields and symbols
 
 	known, unknown int    // fields seen
 	firstUnknown   string // describes one
@@ -141,7 +142,7 @@ func (s *wireScan) value(value []byte, wire protowire.Type, f protoreflect.Field
 	content, _ := protowire.ConsumeBytes(value)
 	if wire == protowire.StartGroupType {
 		// A group has no length, so each level of nested groups reads all that is within it again.
-		if err := s.left.checkDeadline(); err != nil {
+		if err := s.left.spend(s.groupByteCost * len(value)); err != nil {
 			return err
 		}
 		content, _ = protowire.ConsumeGroup(f.Number(), value)

@@ -132,7 +132,11 @@ func framedValue(id, size int) []byte {
 // newValue returns a value that fits one of the topic's schemas, mostly the latest. It needs the book's lock.
 func (p *validatedProducer) newValue(b *bookedBatch) []byte {
 	if b.topic == config.LevelJSON {
-		return []byte(strconv.Itoa(p.book.jsonLimit))
+		padding := 0
+		if p.rng.chance(0.1) {
+			padding = 70_000 // which needs the slow gate
+		}
+		return []byte(strconv.Itoa(p.book.jsonLimit) + strings.Repeat(" ", padding))
 	}
 
 	s := pick(p.rng, p.book.schemas...)
@@ -270,8 +274,8 @@ func (p *validatedProducer) deliver(pending []*bookedBatch) bool {
 		// As in Kafka, a new producer's batch can overtake one that met a change of leader. Validation must not add to that.
 		last = results[failed]
 		overtaken := slices.ContainsFunc(results[failed:], func(r kmsg.ProduceResponseTopicPartition) bool { return r.ErrorCode == 0 })
-		if overtaken && last.ErrorMessage != nil && strings.Contains(*last.ErrorMessage, "cannot be validated") {
-			p.w.history.violate(ordering, "a later batch is acknowledged while %v awaits its verdict", pending[failed])
+		if last.ErrorMessage != nil && strings.Contains(*last.ErrorMessage, "cannot be validated") {
+			p.checkBehindDeferral(pending[failed], results[failed+1:])
 		}
 		if overtaken || !wire.Code(last.ErrorCode).Retriable() {
 			return false
@@ -283,6 +287,16 @@ func (p *validatedProducer) deliver(pending []*bookedBatch) bool {
 	text, _ := json.Marshal(last.ErrorMessage)
 	p.w.history.violate(liveness, "%v has no verdict %v after the faults: %v, %s", pending[0], recoveryTimeout, wire.Code(last.ErrorCode), text)
 	return false
+}
+
+// checkBehindDeferral checks the responses to the batches that were sent after one that is deferred.
+func (p *validatedProducer) checkBehindDeferral(deferred *bookedBatch, later []kmsg.ProduceResponseTopicPartition) {
+	for _, r := range later {
+		switch code := wire.Code(r.ErrorCode); code {
+		case wire.None, wire.InvalidRecord, wire.OutOfOrderSequenceNumber:
+			p.w.history.violate(ordering, "a later batch gets %v while %v awaits its verdict", code, deferred)
+		}
+	}
 }
 
 // judge checks the response to a batch, and books it if it is final.

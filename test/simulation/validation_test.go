@@ -57,6 +57,9 @@ func simulateValidation(seed uint64, allowed []fault, h *history, totals *totals
 	for range 1 + rng.IntN(4) {
 		w.faults = append(w.faults, pick(rng, allowed...))
 	}
+	if seed%2 == 0 {
+		w.faults = append(w.faults, faultsNamed([]string{"pause"})...)
+	}
 	w.zk = startEnsemble(w)
 	w.startValidatingBrokers()
 

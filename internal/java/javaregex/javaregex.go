@@ -35,7 +35,7 @@ func Compile(pattern string) (*Pattern, error) { return compile(pattern, "", "")
 func CompileWhole(pattern string) (*Pattern, error) { return compile(pattern, `\A(?:`, `)\z`) }
 
 func compile(pattern, prefix, suffix string) (*Pattern, error) {
-	translated, err := translate(pattern)
+	translated, err := Translate(pattern)
 	if err != nil {
 		return nil, fmt.Errorf("invalid regular expression %q: %w", pattern, err)
 	}

@@ -23,7 +23,8 @@ type translator struct {
 	groups []string // names of the capturing groups so far, "" for none
 }
 
-func translate(pattern string) (string, error) { return (&translator{rest: pattern}).run() }
+// Translate rewrites a pattern for package regexp, or for the backtracking engine if RE2 lacks its syntax.
+func Translate(pattern string) (string, error) { return (&translator{rest: pattern}).run() }
 
 func (t *translator) run() (string, error) {
 	for t.rest != "" {

@@ -108,15 +108,19 @@ func (q *Request) incompatibilities(config Config, c *candidate, earlier []*vers
 	return nil, nil
 }
 
-// warnings reports on the last version that there are any for.
-func (q *Request) warnings(config Config, c *candidate, earlier []*version) ([]string, error) {
+// warnings reports on the candidate itself, and on the last version that there are any for.
+func (q *Request) warnings(config Config, c *candidate, earlier []*version) (warnings []string, err error) {
+	if _, cause := c.parsed.Compile(); cause != nil {
+		warnings = append(warnings, fmt.Sprintf("brokers cannot validate payloads by this schema: %.2000v", cause))
+	}
+
 	for _, v := range config.compared(c, earlier) {
 		found, err := q.compare(config, c, v, config.policy().Warnings, "may misread or reject")
 		if len(found) > 0 || err != nil {
-			return found, err
+			return append(warnings, found...), err
 		}
 	}
-	return nil, nil
+	return warnings, nil
 }
 
 // compare applies rules in the directions of a config. failure is what a finding means for the reader.

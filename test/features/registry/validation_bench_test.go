@@ -45,6 +45,9 @@ func BenchmarkValidation(b *testing.B) {
 	avroSchema := `{"type":"record","name":"R","fields":[` + strings.Join(avroFields, ",") + `]}`
 	jsonSchema := `{"type":"object","required":["n0"],"properties":{` + strings.Join(properties, ",") + `}`
 	document := "{" + strings.Join(members, ",") + "}"
+	bounded := strings.NewReplacer(`"integer"`, `"integer","minimum":0`, `"string"`, `"string","maxLength":100`)
+	patterned := strings.NewReplacer(`"string"`, `"string","pattern":"^[a-z .]+$"`)
+	eventSchema, event := kindsOfEvents()
 
 	c := fixture.Start(b, 1, fixture.WithRegistry(), fixture.With("schema.validation.enable=true"))
 	c.CreateTopic("unchecked", 1)
@@ -53,7 +56,10 @@ func BenchmarkValidation(b *testing.B) {
 		{"avro", "payload", "AVRO", avroSchema, "\x00\x00\x00\x00\x01" + avro},
 		{"protobuf", "payload", "PROTOBUF", `syntax = "proto3"; message R {` + strings.Join(protobufFields, " ") + `}`, "\x00\x00\x00\x00\x02" + protobuf},
 		{"json", "json", "JSON", jsonSchema + "}", document},
-		{"json-by-library", "json", "JSON", jsonSchema + `,"minProperties":1}`, document},
+		{"json-closed", "json", "JSON", jsonSchema + `,"minProperties":1,"unevaluatedProperties":false,"not":{"required":["x"]}}`, document},
+		{"json-bounded", "json", "JSON", bounded.Replace(jsonSchema) + "}", document},
+		{"json-patterns", "json", "JSON", patterned.Replace(jsonSchema) + "}", document},
+		{"json-events", "json", "JSON", eventSchema, event},
 	} {
 		c.CreateTopic(v.topic, 1, validatesValues, "schema.validation.level="+v.level)
 		at(b, "http://"+c.Node(1).Registry).run(fmt.Sprintf(`POST /subjects/%s-value/versions {"schemaType":%q,"schema":%s} => {}`, v.topic, v.format, quote(v.schema)))
@@ -61,8 +67,29 @@ func BenchmarkValidation(b *testing.B) {
 	}
 }
 
+// kindsOfEvents returns a oneOf of 50 kinds, and an event of 10 KB. The member that tells its kind comes last.
+func kindsOfEvents() (schema, event string) {
+	var properties, members, kinds []string
+	for i := range 40 {
+		properties = append(properties, fmt.Sprintf(`"url%d":{"type":["string","null"]}`, i))
+		members = append(members, fmt.Sprintf(`"url%d":"https://example.org/repositories/%[1]d"`, i))
+	}
+	const parts = `"a":%[1]s,"b":%[1]s,"c":%[1]s,"d":%[1]s,"e":%[1]s,"f":%[1]s`
+	for i := range 50 {
+		declared := fmt.Sprintf(parts, `{"$ref":"#/definitions/part"}`)
+		kinds = append(kinds, fmt.Sprintf(`{"required":["kind"],"properties":{%s,"kind":{"const":"k%d"}}}`, declared, i))
+	}
+
+	part := `{"additionalProperties":false,"properties":{` + strings.Join(properties, ",") + `}}`
+	schema = `{"oneOf":[` + strings.Join(kinds, ",") + `],"definitions":{"part":` + part + `}}`
+	return schema, "{" + fmt.Sprintf(parts, "{"+strings.Join(members, ",")+"}") + `,"kind":"k40"}`
+}
+
 func compareWithUnchecked(b *testing.B, c *fixture.Cluster, topic, value string) {
-	const records, requests = 100, 100
+	records, requests := 100, 100
+	if len(value) > 1000 {
+		records, requests = 50, 10
+	}
 
 	builder := batches.NewBuilder(batches.BatchOptions{LeaderEpoch: -1})
 	for range records {

@@ -74,7 +74,7 @@ func TestClientsGetTheirVerdictsOnTheClusterOfInitWithANodeDown(t *testing.T) {
 	t.Run("curl", func(t *testing.T) {
 		topic := "http://" + proxy + "/topics/hooks"
 		fixture.Contains(t, curl(topic+"/raw", "application/json", `{"amount":1}`), "status 200")
-		fixture.Contains(t, curl(topic+"/raw", "application/json", `{"amount":"secret"}`), "status 422", "/properties/amount")
+		fixture.Contains(t, curl(topic+"/raw", "application/json", `{"amount":"secret"}`), "status 422", "/amount")
 		fixture.Contains(t, curl(topic, "application/vnd.kafka.json.v2+json", `{"records":[{"value":{"amount":2}},{"value":{}},{"value":{"amount":3}}]}`),
 			"status 422", "records[1]", "missing properties")
 	})
@@ -94,12 +94,12 @@ func TestClientsGetTheirVerdictsOnTheClusterOfInitWithANodeDown(t *testing.T) {
 			"--producer.config", fixture.PropertiesFile(t, "security.protocol=SASL_SSL", "ssl.truststore.type=PEM", "ssl.truststore.location="+ca,
 				"sasl.mechanism=SCRAM-SHA-512", fmt.Sprintf(
 					`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password=%q;`, c.Password)))
-		fixture.Contains(t, outputOf(t, java, "{\"amount\":5}\n{\"amount\":true}\n"), "InvalidRecordException", "/properties/amount")
+		fixture.Contains(t, outputOf(t, java, "{\"amount\":5}\n{\"amount\":true}\n"), "InvalidRecordException", "/amount")
 	})
 	t.Run("produce", func(t *testing.T) {
 		fixture.Lacks(t, outputOf(t, c.Command("produce hooks"), `{"amount":6}`), "Warning")
 		output := outputOf(t, c.Command("produce hooks"), `{"amount":0.5}`)
-		fixture.Contains(t, output, "line 1 failed: The value does not match its schema", "/properties/amount")
+		fixture.Contains(t, output, "Line 1 failed: The value does not match its schema", "/amount")
 		fixture.Lacks(t, output, "needs a key")
 	})
 
