@@ -175,11 +175,11 @@ func (r *request) send(record *kgo.Record, opts ...kgo.Opt) error {
 	defaults := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RecordRetries(1),
 		kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression())}
 	var reasons records.Reasons
-	watching, err := reasons.Dialer(r.identity.kafkaOptions)
+	watching, err := reasons.Watch(r.identity.kafkaOptions)
 	if err != nil {
 		return err
 	}
-	producer, err := kgo.NewClient(slices.Concat(r.identity.kafkaOptions, defaults, opts, []kgo.Opt{watching})...)
+	producer, err := kgo.NewClient(slices.Concat(r.identity.kafkaOptions, defaults, opts, watching)...)
 	if err != nil {
 		return err
 	}

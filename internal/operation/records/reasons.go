@@ -22,12 +22,33 @@ import (
 type Reasons struct {
 	mu struct {
 		sync.Mutex
-		first map[wire.Code]string
+		first map[rejectionKey]Rejection
+		// failedFirst has the partition of the first record that has failed with each code.
+		failedFirst map[wire.Code]int32
 	}
 }
 
-// Dialer returns an option that connects as the given ones do, and must follow them.
-func (r *Reasons) Dialer(options []kgo.Opt) (kgo.Opt, error) {
+type rejectionKey struct {
+	code      wire.Code
+	partition int32
+}
+
+// Rejection is why a broker has rejected a batch.
+type Rejection struct {
+	Message string // may quote a record
+	Index   int    // of that record in its batch, or -1 if the broker has named none
+}
+
+// String adds the record's position, unless it is the first.
+func (r Rejection) String() string {
+	if r.Index > 0 {
+		return fmt.Sprintf("%s (record %d of the batch)", r.Message, r.Index+1)
+	}
+	return r.Message
+}
+
+// Watch returns the options for a producer of one topic. They connect as the given ones do, and must follow them.
+func (r *Reasons) Watch(options []kgo.Opt) ([]kgo.Opt, error) {
 	// Only a client shows the function that results from its options. Without a request, it opens no connection.
 	holder, err := kgo.NewClient(append(slices.Clone(options), kgo.DisableClientMetrics())...)
 	if err != nil {
@@ -36,26 +57,48 @@ func (r *Reasons) Dialer(options []kgo.Opt) (kgo.Opt, error) {
 	defer holder.Close()
 	dial := holder.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
 
-	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	watching := kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
 		return &watchedConn{Conn: conn, reasons: r}, nil
-	}), nil
+	})
+	return []kgo.Opt{watching, kgo.WithHooks(r)}, nil
 }
 
-// Of returns the message for a record's error, if a broker has sent one. It may quote the record.
-// If several batches have failed in the same way, it is that of the first.
-func (r *Reasons) Of(err error) (reason string, found bool) {
+// OnProduceRecordUnbuffered implements kgo.HookProduceRecordUnbuffered. It runs before the record's callback.
+func (r *Reasons) OnProduceRecordUnbuffered(record *kgo.Record, err error) {
+	if err == nil {
+		return
+	}
 	code, isOfBroker := errors.AsType[*kerr.Error](err)
 	if !isOfBroker {
-		return "", false
+		return
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	reason, found = r.mu.first[wire.Code(code.Code)]
+	if r.mu.failedFirst == nil {
+		r.mu.failedFirst = map[wire.Code]int32{}
+	}
+	if _, known := r.mu.failedFirst[wire.Code(code.Code)]; !known {
+		r.mu.failedFirst[wire.Code(code.Code)] = record.Partition
+	}
+}
+
+// Of returns the rejection behind a record's error, if a broker has sent a message.
+// If several batches have failed in the same way, it is that of the one whose records were failed first.
+func (r *Reasons) Of(err error) (reason Rejection, found bool) {
+	kafkaError, isOfBroker := errors.AsType[*kerr.Error](err)
+	if !isOfBroker {
+		return Rejection{}, false
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	code := wire.Code(kafkaError.Code)
+	reason, found = r.mu.first[rejectionKey{code, r.mu.failedFirst[code]}]
 	return reason, found
 }
 
@@ -66,21 +109,19 @@ func (r *Reasons) note(p *kmsg.ProduceResponseTopicPartition) {
 		return
 	}
 
-	reason := *p.ErrorMessage
+	reason := Rejection{Message: *p.ErrorMessage, Index: -1}
 	if len(p.ErrorRecords) > 0 && p.ErrorRecords[0].ErrorMessage != nil {
-		reason = *p.ErrorRecords[0].ErrorMessage
-		if before := p.ErrorRecords[0].RelativeOffset; before > 0 {
-			reason = fmt.Sprintf("%s (record %d of the batch)", reason, before+1)
-		}
+		reason = Rejection{Message: *p.ErrorRecords[0].ErrorMessage, Index: int(p.ErrorRecords[0].RelativeOffset)}
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.first == nil {
-		r.mu.first = map[wire.Code]string{}
+		r.mu.first = map[rejectionKey]Rejection{}
 	}
-	if _, known := r.mu.first[code]; !known {
-		r.mu.first[code] = reason
+	key := rejectionKey{code, p.Partition}
+	if _, known := r.mu.first[key]; !known {
+		r.mu.first[key] = reason
 	}
 }
 

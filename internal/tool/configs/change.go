@@ -163,6 +163,7 @@ func planAlterations(c *cli.Call, client *kgo.Client, list []entity, change Chan
 		segments := SegmentWarner{Call: c, Client: client}
 		for _, one := range plan {
 			segments.Check(one.name, one.ConfigChange)
+			WarnOfSchemas(c, client, one.name, one.ConfigChange)
 		}
 	}
 

@@ -39,6 +39,7 @@ type sendResults struct {
 		sync.Mutex
 		first             sendResult // the failure that stopped the run
 		rejected, unknown []numberRange
+		lines             []int64 // of all failures, in the order of their callbacks
 	}
 }
 
@@ -58,6 +59,7 @@ func (r *sendResults) add(result sendResult) {
 	r.stop()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.mu.lines = append(r.mu.lines, result.line)
 	line := numberRange{result.line, result.line}
 	if records.IsRejection(result.err, r.stored.Load()) && (result.alone || !r.unordered) {
 		r.mu.rejected = append(r.mu.rejected, line)
@@ -78,6 +80,17 @@ func (r *sendResults) failures() (first sendResult, rejected, unknown lineSet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mu.first, unite(r.mu.rejected), unite(r.mu.unknown)
+}
+
+// lineInFirstBatch returns the line of a record in the batch that failed first. The callbacks of a batch run
+// together and in order. With several partitions, its lines are not consecutive.
+func (r *sendResults) lineInFirstBatch(index int) (line int64, found bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if index < 0 || index >= len(r.mu.lines) {
+		return 0, false
+	}
+	return r.mu.lines[index], true
 }
 
 // report says how far a run got, unless it stored everything, and returns the command's error.
@@ -158,22 +171,29 @@ func (s *sender) reportLines(document map[string]any) {
 
 // explain returns the error for the failure that stopped the run, or nil if there is none.
 func (s *sender) explain(failure sendResult) error {
-	subject := fmt.Sprintf("Line %d", failure.line)
-	if s.c.Args.Has("file") {
+	reason, hasReason := s.reasons.Of(failure.err)
+	named, isNamed := s.results.lineInFirstBatch(reason.Index)
+	var subject string
+	switch {
+	case s.c.Args.Has("file"):
 		subject = "The record"
-	} else if !failure.alone {
+	case failure.alone:
+		subject = fmt.Sprintf("Line %d", failure.line)
+	case hasReason && isNamed:
+		subject = fmt.Sprintf("Line %d", named)
+	default:
 		subject = fmt.Sprintf("The batch that begins with line %d", failure.line)
 	}
+
 	limit := "max.message.bytes"
 	if s.to.maxMessageBytes > 0 {
 		limit += "=" + strconv.Itoa(s.to.maxMessageBytes)
 	}
-	reason, hasReason := s.reasons.Of(failure.err)
 	switch err := failure.err; {
 	case err == nil:
 		return nil
 	case hasReason:
-		return cli.Wrapf(err, "%s failed: %s", subject, reason)
+		return cli.Wrapf(err, "%s failed: %s", subject, reason.Message)
 	case errors.Is(err, kerr.UnknownTopicOrPartition) && s.to.missing:
 		return cli.Errorf("Topic %s does not exist, and producing has not created it. To create it:\n  %s",
 			s.topic, s.c.Suggest("topics", "create", "--topic", s.topic))

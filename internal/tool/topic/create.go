@@ -37,6 +37,7 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 		err := topics.Create(c.Context, k, spec, c.DryRun())
 		if err == nil {
 			segments.Check(name, topics.ConfigChange{Set: overrides})
+			configs.WarnOfSchemas(c, k, name, topics.ConfigChange{Set: overrides})
 		}
 
 		switch {
