@@ -90,6 +90,20 @@ func byTopic(partitions []*groupOffsets) map[string]TopicOffsets {
 	return all
 }
 
+// dropOffsetsOfLaterPartitions removes the offsets of partitions that were added while the cut was
+// taken. The replay puts groups at offset 0 there, although no commit before the cut says so.
+func (c *Cut) dropOffsetsOfLaterPartitions() {
+	for _, t := range c.Topics {
+		isLater := func(o Offset) bool { return int(o.Partition) >= len(t.Partitions) }
+		for i, offsets := range c.Offsets[t.Name] {
+			for len(offsets) > 0 && isLater(offsets[len(offsets)-1]) {
+				offsets = offsets[:len(offsets)-1]
+			}
+			c.Offsets[t.Name][i] = offsets
+		}
+	}
+}
+
 // readOffsets asks for one partition of __consumer_offsets at a time, which bounds the responses.
 func (t *taking) readOffsets(ctx context.Context, leaders []leadership, positions []Partition) (map[string]TopicOffsets, error) {
 	collected := t.swapCollected(nil)

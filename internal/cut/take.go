@@ -149,6 +149,7 @@ func (t *taking) run(ctx context.Context) (*Cut, error) {
 			delete(c.Topics, topic.id)
 		}
 	}
+	c.dropOffsetsOfLaterPartitions()
 	return c, nil
 }
 

@@ -23,13 +23,14 @@ func (s *scrape) coordinators() {
 
 	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout)
 	defer cancel()
-	groups := slices.Concat(coordinator.Inspect(ctx, s.Groups, (*group.Machine).Stats)...)
+	groups := slices.Concat(coordinator.Inspect(ctx, s.Groups, func(m *group.Machine) []group.Stats { return m.Stats(s.now) })...)
 	s.streamsGroups(ctx, groups)
 	s.incomplete = s.incomplete || ctx.Err() != nil
 	byState, offsets, members := map[string]int{}, 0, 0
 	for _, g := range groups {
 		byState[g.State]++
 		members += g.Members
+		offsets += g.Kept
 		for _, committed := range g.Offsets {
 			offsets += len(committed)
 		}

@@ -40,10 +40,10 @@ func growTopic(r *request, in topicGrowth) (grownTopic, error) {
 	}, nil
 }
 
-// growthWarnings names the groups with offsets in the topic, and says if it could not list them all.
+// growthWarnings names the groups without an offset in the new partitions, and says if it could not list them all.
 func (r *request) growthWarnings(growth groups.Growth) []growthWarning {
 	warnings := []growthWarning{}
-	readers, incomplete := groups.FindReaders(r.ctx, r.kafka)
+	readers, incomplete := groups.FindReaders(r.ctx, r.kafka, growth)
 
 	if names := readers[growth.Topic]; len(names) > 0 {
 		warning := growthWarning{Text: growth.Warning(names)}

@@ -79,6 +79,7 @@ const (
 	agreement    = "agreement"
 	retention    = "retention"
 	compaction   = "compaction"
+	progress     = "progress"
 	liveness     = "liveness"
 	availability = "availability"
 	space        = "space"

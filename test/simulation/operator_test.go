@@ -31,6 +31,7 @@ var topicConfigs = map[string]map[string]string{
 	expiringTopic: {"retention.ms": "10000", "segment.ms": "3000"},
 	scratchTopic:  {"retention.ms": "-1"},
 	purgedTopic:   {"retention.ms": "-1"},
+	widenedTopic:  {"retention.ms": "-1"},
 	idleTopic:     {"retention.ms": "1500"},
 	compactedTopic: {"cleanup.policy": "compact", "segment.ms": "1500", "min.cleanable.dirty.ratio": "0.01",
 		"min.compaction.lag.ms": "0", "delete.retention.ms": fmt.Sprint(deleteRetention.Milliseconds())},

@@ -2,22 +2,28 @@ package group_test
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/memlog"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func benchRuntime() *coordinator.Runtime[*group.Machine] {
+func benchRuntime(changes ...func(*group.Config)) *coordinator.Runtime[*group.Machine] {
 	return coordinator.New(coordinator.Options[*group.Machine]{
 		Topic: "__consumer_offsets",
 		New: func(int32, int32) *group.Machine {
-			return group.New(group.Config{MinSession: time.Second, MaxSession: time.Hour, MaxSize: 1000, MaxMetadata: 4096, Retention: time.Hour,
-				CheckInterval: time.Hour, MaxRecord: func() int { return 1 << 20 }, NewID: func() string { return "id" }})
+			conf := group.Config{MinSession: time.Second, MaxSession: time.Hour, MaxSize: 1000, MaxMetadata: 4096, Retention: time.Hour,
+				CheckInterval: time.Hour, MaxRecord: func() int { return 1 << 20 }, NewID: func() string { return "id" }}
+			for _, change := range changes {
+				change(&conf)
+			}
+			return group.New(conf)
 		},
 	})
 }
@@ -107,5 +113,41 @@ func BenchmarkCommit(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		commits(r, commitOf("g", "", -1, 1, 7))
+	}
+}
+
+// BenchmarkCommitInALargeTopic commits in a topic of 1,000 partitions, to which a partition
+// may have been added that has no offset yet.
+func BenchmarkCommitInALargeTopic(b *testing.B) {
+	const partitions = 1000
+	id := wire.NewUUID()
+	for _, c := range []struct{ offsets, added int }{{1, 0}, {1, 1}, {partitions, 0}, {partitions, 1}} {
+		b.Run(fmt.Sprintf("%d offsets, %d added", c.offsets, c.added), func(b *testing.B) {
+			var count atomic.Int32
+			r := benchRuntime(func(conf *group.Config) {
+				conf.StoresTopicIDs = func() bool { return true }
+				conf.CountsPartitions = conf.StoresTopicIDs
+				conf.Topic = func(string) (wire.UUID, int32) { return id, count.Load() }
+			})
+			defer r.Close()
+			r.Elected(0, new(memlog.Partition).Lead())
+			led(r)
+
+			commit := func(offsets int) {
+				c := commitOf("g", "", -1, offsets, 7)
+				for i := range c.Offsets {
+					c.Offsets[i].CheckedID = id
+				}
+				commits(r, c)
+			}
+			count.Store(partitions)
+			commit(partitions)
+			count.Add(int32(c.added))
+
+			b.ReportAllocs()
+			for b.Loop() {
+				commit(c.offsets)
+			}
+		})
 	}
 }

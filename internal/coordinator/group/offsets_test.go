@@ -43,10 +43,10 @@ func TestADeletionAlsoRemovesTheOffsetsOfOpenTransactions(t *testing.T) {
 			if reload {
 				b.load()
 			}
-			b.expect(name+": error before the commit", b.m.groups["g"].fetch("in", topicID("in"), 0, true).ErrorCode, 0)
+			b.expect(name+": error before the commit", b.m.groups["g"].fetch("in", topicID("in"), []int32{0}, true)[0].ErrorCode, 0)
 			b.m.End(coordinator.Marker{Producer: producer, Commit: true}, int64(len(b.log)))
-			b.expect(name+": deleted offset", b.m.groups["g"].fetch("in", topicID("in"), 0, true).Offset, -1)
-			b.expect(name+": other offset", b.m.groups["g"].fetch("other", topicID("other"), 0, true).Offset, c.other)
+			b.expect(name+": deleted offset", b.m.groups["g"].fetch("in", topicID("in"), []int32{0}, true)[0].Offset, -1)
+			b.expect(name+": other offset", b.m.groups["g"].fetch("other", topicID("other"), []int32{0}, true)[0].Offset, c.other)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func TestRetentionCountsFromTheLaterOfTheCommitAndTheLastMember(t *testing.T) {
 			offsetAfter := func(pause time.Duration) int64 {
 				b.now = b.now.Add(pause)
 				b.do(func(out *coordinator.Effects) { b.m.Expired(coordinator.Timer{Kind: expiryTimer}, b.now, out) })
-				return b.m.groups["g"].fetch("in", topicID("in"), 0, false).Offset
+				return b.m.groups["g"].fetch("in", topicID("in"), []int32{0}, false)[0].Offset
 			}
 
 			events(b, func() { b.now = b.now.Add(retention / 2) })

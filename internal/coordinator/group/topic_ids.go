@@ -20,13 +20,27 @@ func (o *offset) isStale(current wire.UUID) bool {
 	return !o.topicID.IsZero() && !current.IsZero() && o.topicID != current
 }
 
+// topic returns the id and the number of partitions of the topic that has a name, or zeros if those are unknown.
+func (m *Machine) topic(name string) (wire.UUID, int32) {
+	if m.c.Topic == nil {
+		return wire.UUID{}, 0
+	}
+	return m.c.Topic(name)
+}
+
 // currentID returns the id of the topic that has a name, or zero if that is unknown.
 func (m *Machine) currentID(topic string) wire.UUID {
-	if m.c.Topic == nil {
-		return wire.UUID{}
-	}
-	id, _ := m.c.Topic(topic)
+	id, _ := m.topic(topic)
 	return id
+}
+
+// validOffset returns a group's offset in a partition, unless it has none or a stale one.
+func (g *group) validOffset(topic string, current wire.UUID, index int32) (offset, bool) {
+	o, exists := g.offset(topic, index)
+	if !exists || o.isStale(current) {
+		return offset{}, false
+	}
+	return o, true
 }
 
 // validOffsets yields a group's offsets in a topic by partition, without the stale ones.

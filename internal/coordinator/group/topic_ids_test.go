@@ -49,7 +49,7 @@ func (b *bench) readers() map[string][]int64 {
 		}
 	}
 
-	for _, committed := range b.m.Stats()[0].Offsets {
+	for _, committed := range b.m.Stats(b.now)[0].Offsets {
 		got["metrics"] = append(got["metrics"], committed[0].Offset)
 	}
 

@@ -16,17 +16,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Growth is a topic that goes from one number of partitions to a higher one. A group has no offset in
-// the new partitions, so with auto.offset.reset=latest it skips what they get before it notices them.
+// Growth is a topic that goes from one number of partitions to a higher one. Most groups are at offset 0
+// in the new partitions. One whose last commit went to Kafka or to a release before 0.13.0, or was copied by
+// a link, has no offset there. With auto.offset.reset=latest, it skips what they get before it notices them.
 type Growth struct {
 	Topic    string
 	From, To int32
 }
 
-// Warning says what may happen to the groups that have offsets in the topic. The caller adds
+// Warning says what may happen to the groups that [FindReaders] has found. The caller adds
 // [Growth.ResetCommand] for each.
 func (g Growth) Warning(readers []string) string {
-	return fmt.Sprintf("Groups with offsets in topic %s: %s. %s", g.Topic, strings.Join(readers, ", "), GrowthAdvice)
+	return fmt.Sprintf("Groups with offsets in topic %s, but none in its new partitions: %s. %s", g.Topic, strings.Join(readers, ", "), GrowthAdvice)
 }
 
 // GrowthAdvice precedes a [Growth.ResetCommand].
@@ -45,30 +46,63 @@ func (g Growth) ResetCommand(group string) []string {
 // readersTimeout bounds FindReaders, which is only for a warning.
 const readersTimeout = 5 * time.Second
 
-// FindReaders returns, by topic and in order, the consumer and streams groups that have offsets in it.
-// Share groups are left out, because they read an added partition from its start.
+// FindReaders returns, by grown topic and in order, the consumer and streams groups that have offsets in it, but
+// none in its new partitions. Share groups are left out, because they read an added partition from its start.
 //
 // The error says why the result may lack groups. It comes with those that were found.
-func FindReaders(ctx context.Context, k *kgo.Client) (byTopic map[string][]string, incomplete error) {
+func FindReaders(ctx context.Context, k *kgo.Client, growths ...Growth) (byTopic map[string][]string, incomplete error) {
 	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 
 	listed, incomplete := operation.ListGroups(ctx, k)
 	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return IsShare(listed[name]) })
 
-	byTopic = map[string][]string{}
+	readers := map[string][]string{}
 	all := FetchProgress(ctx, k, names...)
 	for _, name := range names {
 		incomplete = cmp.Or(incomplete, all[name].Err)
 		for _, topic := range all[name].Topics() {
-			byTopic[topic] = append(byTopic[topic], name)
+			readers[topic] = append(readers[topic], name)
 		}
+	}
+
+	byTopic = map[string][]string{}
+	for _, g := range growths {
+		byTopic[g.Topic] = g.withoutOffset(ctx, k, readers[g.Topic])
 	}
 
 	if incomplete == nil {
 		incomplete = checkListing(ctx, k)
 	}
 	return byTopic, incomplete
+}
+
+// withoutOffset removes from readers the groups that are known to have an offset in the first new partition.
+// It names that partition, which a listing lacks in a dry run, or until the coordinator has heard of it.
+func (g Growth) withoutOffset(ctx context.Context, k *kgo.Client, readers []string) []string {
+	if len(readers) == 0 {
+		return nil
+	}
+
+	request := kmsg.NewPtrOffsetFetchRequest()
+	for _, name := range readers {
+		topics := []kmsg.OffsetFetchRequestGroupTopic{{Topic: g.Topic, Partitions: []int32{g.From}}}
+		request.Groups = append(request.Groups, kmsg.OffsetFetchRequestGroup{Group: name, MemberEpoch: -1, Topics: topics})
+	}
+	response, _ := request.RequestWith(ctx, k) // a group without a response keeps its warning
+	if response == nil {
+		return readers
+	}
+
+	hasOffset := map[string]bool{}
+	for _, group := range response.Groups {
+		for _, t := range group.Topics {
+			for _, p := range t.Partitions {
+				hasOffset[group.Group] = p.ErrorCode == 0 && p.Offset >= 0
+			}
+		}
+	}
+	return slices.DeleteFunc(readers, func(name string) bool { return hasOffset[name] })
 }
 
 // checkListing returns an error if ListGroups omits the groups that the caller may not describe.

@@ -13,7 +13,7 @@ func WarnOfReaders(c *cli.Call, k *kgo.Client, growths []groups.Growth) {
 	if c.Script || len(growths) == 0 {
 		return
 	}
-	readers, incomplete := groups.FindReaders(c.Context, k)
+	readers, incomplete := groups.FindReaders(c.Context, k, growths...)
 
 	for _, growth := range growths {
 		if names := readers[growth.Topic]; len(names) > 0 {

@@ -241,10 +241,10 @@ func bytesOfCommits(t *testing.T, addr string) {
 		t.Fatalf("DeleteGroups error code = %d, want 0", r.Groups[0].ErrorCode)
 	}
 
-	// Kafka's fields come first. Barnabas adds the topic's id, which such tools do not read.
+	// Kafka's fields come first. Barnabas adds the topic's id and its number of partitions, which such tools do not read.
 	ask := &kmsg.MetadataRequest{Version: 10, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
 	id := raw.Do[*kmsg.MetadataResponse](c, ask).Topics[0].TopicID
-	trailer := append([]byte{'b', 'n', 0}, id[:]...)
+	trailer := append(append([]byte{'b', 'n', 0}, id[:]...), 0, 0, 0, 1)
 
 	var got []string
 	for _, r := range offsetsOf(t, c, 102570%50) {

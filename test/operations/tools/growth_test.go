@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestTheRemedyForAddedPartitionsYieldsTheRecordsThatAGroupSkipped(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1)
+	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_12))
 	c.CreateTopic("orders", 1)
 	c.CreateTopic("other", 1)
 	c.Commit("unrelated", "other", 0, 0)
@@ -25,14 +26,17 @@ func TestTheRemedyForAddedPartitionsYieldsTheRecordsThatAGroupSkipped(t *testing
 		c.Commit(group, "orders", 0, 0)
 	}
 
-	const warning = "Groups with offsets in topic orders: classic, consumer. A group with auto.offset.reset=latest may skip"
+	c.Roll("") // the commits so far do not say how many partitions their group knows
+	c.Commit("recent", "orders", 0, 0)
+
+	const warning = "Groups with offsets in topic orders, but none in its new partitions: classic, consumer. A group with auto.offset.reset=latest may skip"
 	file := filepath.Join(t.TempDir(), "orders.yaml")
 	fixture.Check(t, os.WriteFile(file, []byte("topics:\n  - name: orders\n    partitions: 3\n"), 0o600))
 	c.Succeeds("apply --allow-more-partitions --dry-run "+file, warning, "--topic orders:1,2 ")
 	fixture.Lacks(t, c.Run("apply --allow-more-partitions --dry-run -o json "+file), "classic")
 	c.Succeeds("topics alter orders -p 2 --dry-run", warning)
 	said := c.Succeeds("topics alter orders -p 2", warning)
-	fixture.Lacks(t, said, "unrelated", "could be listed")
+	fixture.Lacks(t, said, "unrelated", "recent", "could be listed")
 
 	var records []string
 	for i := range 100 {

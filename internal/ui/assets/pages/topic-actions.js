@@ -70,12 +70,7 @@ export const growTopic = (view, { name, partitions }) =>
         max: 1e5,
         value: partitions + 1,
       }),
-      notice(
-        "warn",
-        "Partitions cannot be removed.",
-        "Existing keys may map to other partitions from now on. ",
-        "A group with auto.offset.reset=latest may skip the first records of the new partitions.",
-      ),
+      notice("warn", "Partitions cannot be removed.", "Existing keys may map to other partitions from now on."),
     ],
     submit: async (field) => {
       const growth = { name, partitions: Number(field("partitions")), confirm: field("confirm") };

@@ -73,13 +73,9 @@ await step("create and grow a topic", async () => {
   await confirm("drafts");
   await see(".stats", "Partitions3Replicas3Records0");
 
-  await see("main .notice", "Groups with offsets in topic drafts: editors.", "auto.offset.reset=latest");
   await checkLayout("grown");
-  const warning = page.locator("main .notice", { hasText: "You added partitions" });
-  paste(await warning.locator("code.command").innerText());
+  assert.equal(await page.locator("main .notice", { hasText: "You added partitions" }).count(), 0);
   assert.match(command("consumer-groups --describe --group editors"), /^editors +drafts +2 +0 /m);
-  await press("Dismiss");
-  await warning.waitFor({ state: "detached" });
   command("consumer-groups --delete --group editors");
 });
 
