@@ -75,7 +75,8 @@ type Cluster interface {
 	RequestController(context.Context, kmsg.Request) (kmsg.Response, error)
 	// Starts is Ends for the log start offsets.
 	Starts(ctx context.Context, partitions []wire.TopicPartition) (map[wire.TopicPartition]int64, error)
-	// GroupConfigs returns the overrides of all groups that have some. known is the result of Groups.
+	// GroupConfigs returns the overrides of all groups that have some, and the source's defaults that would give a
+	// share group other records than ours. known is the result of Groups.
 	GroupConfigs(ctx context.Context, known []Group) (map[string]map[string]string, error)
 	// Consumers returns, for each topic that is assigned to members of groups, one such group.
 	Consumers(context.Context) (map[string]string, error)

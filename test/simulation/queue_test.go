@@ -83,7 +83,7 @@ func (q *queue) start() {
 	group := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: shareGroup}
 	for key, value := range map[string]string{
 		"errors.deadletterqueue.topic.name": deadLetters.Topic, "errors.deadletterqueue.copy.record.enable": "true",
-		"share.partition.max.record.locks": "100", "share.delivery.count.limit": "3",
+		"share.partition.max.record.locks": "100", "share.delivery.count.limit": "3", "share.redelivery.backoff.max.ms": "200",
 	} {
 		group.Configs = append(group.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value})
 	}
@@ -172,7 +172,7 @@ func (q *queue) each(set []byte, f func(*record.Record)) {
 }
 
 func (q *queue) lettersArrived() error {
-	q.work() // a new leader loads the waiting letters for a fetch
+	q.work()
 	if p := q.fetch(q.w.tree.id(deadLetters), 0, readUncommitted); p != nil {
 		q.each(p.RecordBatches, func(r *record.Record) {
 			for _, h := range r.Headers.All() {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -202,25 +201,28 @@ func (a audit) groupsDestroyed() bool {
 	return len(a.accountLocked(a.tree.id(offsetsPartition)).destroyed) > 0
 }
 
-// verify drains the partition, and checks that every record has been delivered.
+// verify drains the partition, and checks that every committed record has been delivered, and no aborted one.
 func (s *shares) verify(c *client) {
 	if s == nil || !c.w.sharesIntact() {
 		return
 	}
-	var forgotten bool // the group was created again, at the log end
+	var forgotten bool // the group was created again
 	if c.w.audit(func(a audit) { forgotten = a.groupsDestroyed() }); forgotten {
 		return
 	}
 	m := &shareMember{client: c}
 	c.eventually(func() error {
-		served, err := c.readAll(c.w.tree.id(sharedPartition), readUncommitted)
+		served, err := c.readAll(c.w.tree.id(sharedPartition), readCommitted)
 		for range 10 {
 			m.work(false)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if i := slices.IndexFunc(served.log, func(e entry) bool { return e.id != 0 && !s.delivered[e.offset] }); i >= 0 {
-			return fmt.Errorf("offset %d of %v is never delivered to the share group", served.log[i].offset, sharedPartition)
+		for _, e := range served.log {
+			_, isCommitted := served.visible.at(e.offset)
+			if e.id != 0 && s.delivered[e.offset] != isCommitted {
+				return fmt.Errorf("offset %d of %v is delivered to the share group: %t, want %t", e.offset, sharedPartition, !isCommitted, isCommitted)
+			}
 		}
 		return err
 	})

@@ -252,6 +252,8 @@ type Position struct {
 	Key      delivery.Key
 	Start    int64
 	Complete int32
+	// HasLetters means that some records wait for their dead letters.
+	HasLetters bool
 }
 
 // Lag returns the unfinished records, given the partition's high watermark. As in Kafka, it
@@ -263,7 +265,8 @@ func (m *Machine) Positions() []Position {
 	all := make([]Position, 0, len(m.partitions))
 	for k, s := range m.partitions {
 		if s.Start >= 0 {
-			all = append(all, Position{k, s.Start, s.Complete})
+			hasLetters := slices.ContainsFunc(s.Ranges, func(r delivery.Range) bool { return r.State == delivery.Archiving })
+			all = append(all, Position{k, s.Start, s.Complete, hasLetters})
 		}
 	}
 	return all

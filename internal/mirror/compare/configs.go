@@ -146,7 +146,7 @@ func (c *comparison) configsOfGroup(name string, here, source map[string]string)
 		local, setHere := here[d.Name]
 		wanted, setThere := source[d.Name]
 		switch {
-		case local == wanted:
+		case local == wanted && setHere == setThere: // an empty dead-letter topic differs from none
 			continue
 		case d.Name == config.ShareDelayKey && cmp.Or(local, "0") == cmp.Or(wanted, "0"): // no broker has another default
 			continue
@@ -155,7 +155,7 @@ func (c *comparison) configsOfGroup(name string, here, source map[string]string)
 		case setHere:
 			remove = append(remove, d.Name)
 		}
-		differing = append(differing, fmt.Sprintf("%s is %s here, and %s at the source", d.Name, cmp.Or(local, "not set"), cmp.Or(wanted, "not set")))
+		differing = append(differing, fmt.Sprintf("%s is %s here, and %s at the source", d.Name, describeOverride(local, setHere), describeOverride(wanted, setThere)))
 		if slices.Contains(deliveryKeys, d.Name) {
 			o.Effect = state.InexactGroup
 		}
@@ -174,6 +174,13 @@ func (c *comparison) configsOfGroup(name string, here, source map[string]string)
 		o.Reason = strings.Join(differing, "; ")
 		c.add(o)
 	}
+}
+
+func describeOverride(value string, isSet bool) string {
+	if !isSet {
+		return "not set"
+	}
+	return cmp.Or(value, "empty")
 }
 
 // configList returns the argument of --add-config.

@@ -3,7 +3,9 @@ package kafkasource
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"barnabas/internal/config"
 	"barnabas/internal/mirror"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,15 +14,28 @@ import (
 // groupOverride is DYNAMIC_GROUP_CONFIG, the source of a value that was set for the group.
 const groupOverride kmsg.ConfigSource = 8
 
-// GroupConfigs returns the overrides of the groups that configuredGroups finds. It fails as a whole if one of
-// them cannot be described.
+// deliveryDefaults are the group configs whose defaults differ between Kafka and Barnabas, and decide which
+// records a share group gets.
+var deliveryDefaults = []string{"share.auto.offset.reset", "share.isolation.level"}
+
+// GroupConfigs returns the overrides of the source's groups. For a share group, those of deliveryDefaults that
+// are not this cluster's count as overrides too. It fails as a whole if a group cannot be described.
 func (s *source) GroupConfigs(ctx context.Context, known []mirror.Group) (map[string]map[string]string, error) {
-	names, err := s.configuredGroups(ctx, known)
+	names, err := s.configuredGroups(ctx)
+	isShare := map[string]bool{}
+	for _, g := range known {
+		if g.Share {
+			isShare[g.Name] = true
+			names = append(names, g.Name)
+		}
+	}
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
+
+	slices.Sort(names)
 	request := kmsg.DescribeConfigsRequest{}
-	for _, name := range names {
+	for _, name := range slices.Compact(names) {
 		request.Resources = append(request.Resources,
 			kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name})
 	}
@@ -35,7 +50,7 @@ func (s *source) GroupConfigs(ctx context.Context, known []mirror.Group) (map[st
 		}
 		all[r.ResourceName] = map[string]string{}
 		for _, c := range r.Configs {
-			if c.Source == groupOverride && c.Value != nil {
+			if c.Value != nil && (c.Source == groupOverride || isShare[r.ResourceName] && isForeignDefault(c.Name, *c.Value)) {
 				all[r.ResourceName][c.Name] = *c.Value
 			}
 		}
@@ -43,19 +58,17 @@ func (s *source) GroupConfigs(ctx context.Context, known []mirror.Group) (map[st
 	return all, nil
 }
 
-// configuredGroups returns the groups that may have configs, including those that have yet to start. A source
-// before Kafka 4.1 cannot list them, so the result then has only the share groups in known.
-func (s *source) configuredGroups(ctx context.Context, known []mirror.Group) (names []string, err error) {
+func isForeignDefault(key, value string) bool {
+	differs := func(d *config.Definition) bool { return d.Name == key && d.Default != value }
+	return slices.Contains(deliveryDefaults, key) && slices.ContainsFunc(config.GroupDefinitions(), differs)
+}
+
+// configuredGroups returns the groups that have configs, including those that have yet to start. A source
+// before Kafka 4.1 cannot list them.
+func (s *source) configuredGroups(ctx context.Context) (names []string, err error) {
 	const listsGroups = 1 // the version of Kafka 4.1
-	served, err := s.servesVersion(ctx, kmsg.ListConfigResources, listsGroups)
-	if !served {
-		// Kafka before 4.0 has no group configs, and no share groups either.
-		for _, g := range known {
-			if g.Share {
-				names = append(names, g.Name)
-			}
-		}
-		return names, err
+	if served, err := s.servesVersion(ctx, kmsg.ListConfigResources, listsGroups); !served {
+		return nil, err
 	}
 	request := kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}}
 	response, err := request.RequestWith(ctx, s)

@@ -53,12 +53,14 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 	}
 
 	activity, complete := d.ShareActivity, d.complete
-	_, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group, r.Allowed))
+	settings := shareSettings(ctx, k, r.Group, r.Allowed)
+	_, toReplay := countLetters(ctx, k, r.Group, settings)
 	if complete {
 		e.explainStuck(activity, len(r.Members))
 	}
 
-	reasons := deliveryReasons(e.Group, activity, toReplay, e.Backlog)
+	lacksLetterTopic := settings != nil && settings.Text(DeadLetterTopicKey) == ""
+	reasons := deliveryReasons(e.Group, activity, toReplay, e.Backlog, lacksLetterTopic)
 	delay := time.Duration(activity.DelayMillis) * time.Millisecond
 	if delay > 0 {
 		reasons = append(retentionReasons(ctx, k, r, delay), reasons...)
@@ -126,7 +128,7 @@ func (e *Explanation) explainStuck(a adminreq.ShareActivity, members int) {
 	}
 }
 
-func deliveryReasons(group string, a adminreq.ShareActivity, toReplay, backlog int64) (reasons []Reason) {
+func deliveryReasons(group string, a adminreq.ShareActivity, toReplay, backlog int64, lacksLetterTopic bool) (reasons []Reason) {
 	add := func(cause Cause, format string, args ...any) {
 		reasons = append(reasons, Reason{Cause: cause, Text: fmt.Sprintf(format, args...)})
 	}
@@ -146,7 +148,10 @@ func deliveryReasons(group string, a adminreq.ShareActivity, toReplay, backlog i
 	if a.Delayed > 0 {
 		add(Retrying, "The group has %s waiting for another attempt. Read the members' logs.", prose.Count(a.Delayed, "failed record"))
 	}
-	if a.PendingLetters > 0 {
+	if a.PendingLetters > 0 && lacksLetterTopic {
+		add(DeadLetters, `The group has no dead-letter topic for %s that ran out of attempts. "barnabas share-groups create" gives it one.`,
+			prose.Count(a.PendingLetters, "record"))
+	} else if a.PendingLetters > 0 {
 		add(DeadLetters, `The group has %s waiting to be written to the dead-letter topic. If that lasts, "barnabas why TOPIC" has the error.`,
 			prose.Count(a.PendingLetters, "record"))
 	}

@@ -141,7 +141,7 @@ func (s *Setup) isNewGroup(ctx context.Context, k *kgo.Client) (bool, error) {
 		return false, failed(err, "Cannot describe group %s", name)
 	}
 
-	if !overrides(s.group, isolationKey) {
+	if !overrides(s.group, isolationKey) && s.group.Text(isolationKey) != readCommitted {
 		s.warnings = append(s.warnings, "the group's coordinator has not said whether the group is new, so it keeps its "+isolationKey+
 			". Repeat the command before the first worker starts.")
 	}

@@ -42,7 +42,7 @@ func DescribeDrops(abandoned, deleted, uncopied int64) (causes, advice string) {
 	var clauses, sentences []string
 	if abandoned > 0 {
 		clauses = append(clauses, fmt.Sprintf("%d failed without a dead-letter topic", abandoned))
-		sentences = append(sentences, `"barnabas share-groups create" gives the group a backoff and a dead-letter topic. `+
+		sentences = append(sentences, `"barnabas share-groups create" with --dead-letter-topic gives the group one. `+
 			"The failed records are still in their topic, and a reset of the group's offsets delivers them again.")
 	}
 	if deleted > 0 {

@@ -12,15 +12,16 @@ const checkBytes = 64 << 10
 
 // Check does for a group whose members do not fetch what a fetch would do: it drops the records
 // that the log has deleted, and passes transaction markers, which would count as records once
-// they are deleted. start is the stored start offset, and only decides whether the share partition
-// is loaded. Check returns when the result is stored and counted, or ctx has ended.
-func (m *Manager) Check(ctx context.Context, k Key, r *replica.Partition, start int64) {
+// they are deleted. It also resumes the records that wait for their dead letters. start and hasLetters
+// describe the stored state, and only decide whether the share partition is loaded. Check returns
+// when the result is stored and counted, or ctx has ended.
+func (m *Manager) Check(ctx context.Context, k Key, r *replica.Partition, start int64, hasLetters bool) {
 	if !mayCheck(r) {
 		return
 	}
 	// A group that waits for its delay has seen that its next batch is a record, so the log need not be read.
 	isDue := m.isUnused(k) || start < r.Records().StartOffset() || !m.awaitsDelay(k) && skipHidden(r, start, m.o.Config(k.Group)) > start
-	if !isDue {
+	if !isDue && !hasLetters {
 		return
 	}
 

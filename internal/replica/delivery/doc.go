@@ -48,4 +48,6 @@
 //  14. With a delay, the window grows into a batch only once its largest timestamp is that old by the
 //     cluster's clock, or this leader saw it that long ago. A partition stays loaded while only it
 //     knows the latter. Nothing of the delay is stored. See delay.go.
+//  15. A record that runs out of attempts in a group that has no dead-letter topic set stays unfinished,
+//     until the group gets one, its name is set to "", or the log deletes the record. See failed.go.
 package delivery

@@ -2,7 +2,6 @@ package shares
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -48,6 +47,8 @@ type position struct {
 	Topic     wire.UUID `json:"topic_id"`
 	Partition int32     `json:"partition"`
 	Start     int64     `json:"start"`
+	// HasLetters has the leader load the partition, or nobody would report or write its dead letters.
+	HasLetters bool `json:"has_letters,omitzero" since:"2"`
 }
 
 // Handle adds the commands that leaders serve.
@@ -83,26 +84,35 @@ func (s *Service) checkHere(ctx context.Context, deliveries *delivery.Manager, a
 	if r := topic.Partition(at.Partition); r != nil {
 		k := delivery.Key{Group: at.Group, Topic: at.Topic, Partition: at.Partition}
 		deliveries.NoticeReset(k, r, at.Start)
-		deliveries.Check(ctx, k, r, at.Start)
+		deliveries.Check(ctx, k, r, at.Start, at.HasLetters)
 	}
 }
 
 func (s *Service) checkAtLeaders(ctx context.Context, positions []share.Position) {
-	byLeader := map[int32][]position{}
+	// A leader of 0.12.0 rejects a request with HasLetters, so those positions travel apart.
+	type batch struct {
+		leader     int32
+		hasLetters bool
+	}
+	var batches []batch
+	byBatch := map[batch][]position{}
 	for _, p := range positions {
 		topic := s.o.Metadata.TopicByID(p.Key.Topic)
 		if topic == nil || p.Start < 0 {
 			continue
 		}
 		if leader, _ := s.o.Partitions.Leader(topic.Name, p.Key.Partition); leader >= 0 {
-			byLeader[leader] = append(byLeader[leader], position{p.Key.Group, p.Key.Topic, p.Key.Partition, p.Start})
+			b := batch{leader, p.HasLetters}
+			if byBatch[b] == nil {
+				batches = append(batches, b)
+			}
+			byBatch[b] = append(byBatch[b], position{p.Key.Group, p.Key.Topic, p.Key.Partition, p.Start, p.HasLetters})
 		}
 	}
 
-	leaders := slices.Sorted(maps.Keys(byLeader))
-	service.InParallel(len(leaders), func(i int) {
-		for some := range slices.Chunk(byLeader[leaders[i]], positionsPerCommand) {
-			s.tell(ctx, leaders[i], checkCommand, some)
+	service.InParallel(len(batches), func(i int) {
+		for some := range slices.Chunk(byBatch[batches[i]], positionsPerCommand) {
+			s.tell(ctx, batches[i].leader, checkCommand, some)
 		}
 	})
 }

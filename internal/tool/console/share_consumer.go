@@ -122,15 +122,14 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 }
 
 func startHint(group, topic string) string {
-	return fmt.Sprintf("A new group starts at the end of the topic unless its share.auto.offset.reset is earliest. "+
+	return fmt.Sprintf("A new group starts where its share.auto.offset.reset says: by default at the oldest record, and on Kafka at the end. "+
 		"To deliver every record, also those that the group has finished: "+
 		"barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute --bootstrap-server HOST:PORT", group, topic)
 }
 
 // timeoutHint suggests no reset, which would run a drained queue's jobs again.
 func timeoutHint(group string) string {
-	return fmt.Sprintf(`"barnabas share-groups describe %s" shows whether records are waiting. `+
-		"A new group starts at the end of the topic unless its share.auto.offset.reset is earliest.", group)
+	return fmt.Sprintf(`"barnabas share-groups describe %s" shows whether records are waiting.`, group)
 }
 
 func runShareConsumer(c *cli.Call) error {
@@ -207,8 +206,8 @@ func (o *shareConsumer) checkGroup(c *cli.Call, k *kgo.Client) error {
 	}
 
 	if o.status == kgo.AckRelease {
-		c.Warnf(`each release uses up one of a record's attempts. After the last, group %s drops the record unless it has `+
-			`a dead-letter topic. "barnabas consume" reads records without that risk.`, group)
+		c.Warnf(`each release uses up one of a record's attempts. After the last, group %s no longer delivers the record. `+
+			`"barnabas consume" reads records without that risk.`, group)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 // mixedLog writes records 0 to 19 in two transactions, around an aborted one.
 func (q queue) mixedLog() {
-	q.configure(longLock, "share.isolation.level=read_committed")
+	q.configure(longLock)
 	producer := connect(q.t, q.addr, kgo.TransactionalID(q.name), kgo.ManualFlushing())
 	for _, from := range []int{0, 100, 10} {
 		if err := producer.BeginTransaction(); err != nil {
@@ -87,7 +87,7 @@ func tools(q queue) {
 		}
 	}
 	q.produce(0, 3)
-	run("configs --alter --group tools --add-config share.delivery.count.limit=3", "Completed updating config for group tools.")
+	run("configs --alter --group tools --add-config share.delivery.count.limit=3,"+noBackoff, "Completed updating config for group tools.")
 	run("configs --describe --entity-type groups", "Dynamic configs for group tools are: share.delivery.count.limit=3 sensitive=false synonyms={DYNAMIC_GROUP_CONFIG:")
 	run("share-groups --describe --group tools", "Share group 'tools' does not exist.", "share-groups list")
 	run("console-share-consumer --group tools --topic tools --from-beginning", "share.auto.offset.reset")

@@ -47,11 +47,11 @@ func TestCreateValidatesFirstAndARepeatChangesOnlyWhatItNames(t *testing.T) {
 	c.Succeeds("share-groups create workers --topic jobs", "which delete dead letters")
 	expect(t, c.Run("export"), before)
 
-	c.Succeeds("share-groups create workers --topic jobs --lock-duration 45s", "A worker has 45s", "10 attempts", "an outage of 0s")
+	c.Succeeds("share-groups create workers --topic jobs --lock-duration 45s", "A worker has 45s", "10 attempts", "an outage of 25m10s")
 	c.Await("share-groups describe workers", "workers jobs 0 1 1")
 }
 
-func TestOnlyANewQueueBecomesReadCommitted(t *testing.T) {
+func TestAQueueIsReadCommittedUnlessItHasChosenOtherwise(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...), fixture.With("transaction.state.log.num.partitions=1"))
 	const warning = "runs the jobs of aborted transactions"
@@ -67,13 +67,12 @@ func TestOnlyANewQueueBecomesReadCommitted(t *testing.T) {
 
 	// These groups exist, or have a level, before their setup.
 	c.Run("share-groups reset-offsets running --topic jobs --to-earliest --execute")
+	fixture.Lacks(t, c.Succeeds("share-groups create running --topic jobs"), warning)
 	c.Run("configs alter --group chosen --add-config share.isolation.level=read_uncommitted")
-	for _, group := range []string{"running", "chosen"} {
-		fixture.Lacks(t, c.Succeeds("share-groups create "+group+" --topic jobs", warning), "Set share.isolation.level")
-	}
-	c.Run("console-share-consumer jobs --group running --reject --max-messages 3")
-	c.Await("share-groups describe running", "to replay: 3")
-	c.Succeeds("share-groups replay running --dry-run", warning)
+	fixture.Lacks(t, c.Succeeds("share-groups create chosen --topic jobs", warning), "Set share.isolation.level")
+	c.Run("console-share-consumer jobs --group chosen --reject --max-messages 3")
+	c.Await("share-groups describe chosen", "to replay: 3")
+	c.Succeeds("share-groups replay chosen --dry-run", warning)
 
 	fixture.Lacks(t, c.Run("console-share-consumer jobs --group workers --reject --max-messages 2"), "aborted")
 	c.Await("share-groups describe workers", "to replay: 2")
@@ -84,6 +83,6 @@ func TestOnlyANewQueueBecomesReadCommitted(t *testing.T) {
 func TestCreateNeedsNoCoordinator(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With("offsets.topic.replication.factor=3"))
-	output := c.Await("share-groups create workers --topic jobs --timeout 4s", "A job gets 5 attempts", "Repeat the command before the first worker")
-	fixture.Lacks(t, output, "Set share.isolation.level")
+	output := c.Await("share-groups create workers --topic jobs --timeout 4s", "A job gets 5 attempts")
+	fixture.Lacks(t, output, "share.isolation.level")
 }

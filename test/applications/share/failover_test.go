@@ -85,7 +85,7 @@ func TestTenWorkersFinishOnePartitionThroughFailures(t *testing.T) {
 	c := barnabastest.Start(t, barnabastest.WithBrokers(3), barnabastest.WithTopic("jobs", 1),
 		barnabastest.WithProperty("group.coordinator.rebalance.protocols", "classic,share"), barnabastest.WithProperty("share.coordinator.state.topic.min.isr", "2"))
 	addrs := strings.Join(c.Addrs(), ",")
-	configure(t, addrs, "workers", longLock, earliest, "share.delivery.count.limit=10")
+	configure(t, addrs, "workers", longLock, noBackoff, "share.delivery.count.limit=10")
 	producer := connect(t, addrs, kgo.ManualFlushing())
 	for from := 0; from < total; from += 30 {
 		write(t, producer, "jobs", 0, from, from+30)
@@ -140,7 +140,7 @@ func TestStateSurvivesPruningAndACrash(t *testing.T) {
 	b := real.Barnabas(t, 1, append(quickLocks, "share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.prune.interval.ms=50")...)
 	raw.CreateTopic(t, b.Addr, "jobs", 1)
 	raw.Coordinated(t, b.Addr, "workers")
-	configure(t, b.Addr, "workers", longLock, earliest)
+	configure(t, b.Addr, "workers", longLock, noBackoff)
 	produce(t, b.Addr, "jobs", 0, 0, 10)
 	produce(t, b.Addr, "jobs", 0, 10, 20)
 	m := newMember(t, b.Addr, "workers", "a", "jobs").join()

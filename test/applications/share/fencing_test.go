@@ -43,7 +43,7 @@ func TestANewLeaderConfirmsNothingDuringTheFormersLease(t *testing.T) {
 	t.Parallel()
 	c := barnabastest.Start(t, barnabastest.WithBrokers(3), barnabastest.WithTopic("jobs", 1), barnabastest.WithProperty("group.coordinator.rebalance.protocols", "classic,share"))
 	former := c.Leader("jobs", 0)
-	configure(t, c.Addrs()[former], "workers", longLock, earliest)
+	configure(t, c.Addrs()[former], "workers", longLock, noBackoff)
 	produce(t, c.Addrs()[former], "jobs", 0, 0, 3)
 	newMember(t, coordinatorOf(t, c.Addrs()[former], "workers"), "workers", "a", "jobs").join()
 	c.Stop(former)

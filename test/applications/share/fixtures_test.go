@@ -95,7 +95,13 @@ func configure(t *testing.T, addrs, group string, lockMillis int32, settings ...
 	}
 }
 
-const earliest = "share.auto.offset.reset=earliest"
+// Configs of a group. Kafka needs earliest, and knows no backoff.
+const (
+	earliest  = "share.auto.offset.reset=earliest"
+	latest    = "share.auto.offset.reset=latest"
+	noBackoff = "share.redelivery.backoff.ms=0"
+	dropsJobs = "errors.deadletterqueue.topic.name="
+)
 
 // longLock differs from the default, for configure, and does not expire in a test.
 const longLock = 60_000

@@ -148,7 +148,7 @@ func TestAGroupContinuesWhereTheLogsDiverge(t *testing.T) {
 	first := real.Barnabas(t, 1, common...)
 	raw.CreateTopic(t, first.Addr, "warm", 1)
 	raw.Coordinated(t, first.Addr, "workers")
-	configure(t, first.Addr, "workers", longLock, earliest)
+	configure(t, first.Addr, "workers", longLock, noBackoff)
 	newMember(t, first.Addr, "workers", "a", "warm").join() // creates the state topic
 	common = append(common, "zookeeper.connect="+first.Keeper)
 	a, b := real.Barnabas(t, 2, common...), real.Barnabas(t, 3, common...)

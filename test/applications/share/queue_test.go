@@ -48,8 +48,15 @@ type queue struct {
 	addr, name, metrics string
 }
 
+// configure turns the backoff off and drops failed jobs, unless the settings say otherwise. A case then
+// need not wait for its redeliveries, and leaves no job waiting in the metrics that all cases share.
 func (q queue) configure(lockMillis int32, settings ...string) {
-	configure(q.t, q.addr, q.name, lockMillis, append(settings, earliest)...)
+	for _, fallback := range []string{noBackoff, dropsJobs} {
+		if key, _, _ := strings.Cut(fallback, "="); !strings.Contains(fmt.Sprint(settings), key+"=") {
+			settings = append(settings, fallback)
+		}
+	}
+	configure(q.t, q.addr, q.name, lockMillis, settings...)
 }
 
 func (q queue) produce(from, to int) { produce(q.t, q.addr, q.name, 0, from, to) }
@@ -70,6 +77,7 @@ func (q queue) awaitMetric(present string) {
 }
 
 func firstRecord(q queue) {
+	q.configure(longLock, latest)
 	q.produce(0, 3)
 	m := newMember(q.t, q.addr, q.name, "a", q.name)
 	began, r := time.Now(), m.heartbeat(0, q.name)
@@ -196,6 +204,7 @@ func deadLetters(q queue) {
 
 // KAFKA-20742
 func addedPartition(q queue) {
+	q.configure(longLock, latest)
 	m := q.member("a")
 	must(kadm.NewClient(connect(q.t, q.addr)).CreatePartitions(bounded(q.t), 1, q.name))(q.t)
 	real.Until(q.t, patience, "the partition exists", func() bool {

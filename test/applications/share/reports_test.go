@@ -20,7 +20,7 @@ func TestDroppedJobsAreReported(t *testing.T) {
 	c := fixture.Start(t, 1, fixture.With(quickLocks...))
 	c.CreateTopic("jobs", 1)
 	produce(t, c.Bootstrap, "jobs", 0, 0, 10)
-	c.Run("share-groups reset-offsets workers --topic jobs --to-earliest --execute")
+	configure(t, c.Bootstrap, "workers", longLock, noBackoff, dropsJobs)
 
 	// Neither a rejection nor a dead letter is a drop.
 	c.Run("console-share-consumer jobs --group workers --reject --max-messages 1")
@@ -32,7 +32,7 @@ func TestDroppedJobsAreReported(t *testing.T) {
 	fixture.Lacks(t, c.Output("status"), "dropped")
 	c.Node(1).AwaitPage(t, "/metrics", `barnabas_share_group_dead_letters_total{group="safe"} 10`+"\n")
 
-	c.Succeeds("console-share-consumer jobs --group workers --release --max-messages 45", "group workers drops the record")
+	c.Succeeds("console-share-consumer jobs --group workers --release --max-messages 45", "each release uses up one of a record's attempts")
 	c.Await("share-groups describe workers", "Waiting: 0. In flight: 0. Dead-lettered: 0 (to replay: 0). Dropped: 9.")
 	c.Await("status --output json", "share-records-dropped", "share group workers has dropped 9")
 	c.Await("why --group workers", "9 failed without a dead-letter topic")
@@ -42,7 +42,6 @@ func TestDroppedJobsAreReported(t *testing.T) {
 	produce(t, c.Bootstrap, "jobs", 0, 10, 15)
 	c.DeleteRecords("jobs", 0, 13)
 	c.Await("share-groups describe workers", "Waiting: 2.", "Dropped: 12.")
-	configure(t, c.Bootstrap, "workers", longLock)
 	expect(t, newMember(t, c.Bootstrap, "workers", "a", "jobs").join().fetch(1), "13-13×1")
 	c.Await("share-groups describe workers", "Waiting: 1. In flight: 1.", "Dropped: 12.")
 	c.Node(1).AwaitPage(t, "/metrics", `barnabas_share_group_dropped_records_total{group="workers"} 12`)
@@ -83,7 +82,8 @@ func TestDeletedJobsAreReportedWithoutAWorker(t *testing.T) {
 	// A reset keeps the count, and the jobs that it skips are not dropped.
 	c.Run("share-groups reset-offsets workers --all-topics --to-latest --execute")
 	c.Await("share-groups describe workers", "Waiting: 0.", "Dropped: 6.")
-	fixture.Lacks(t, c.Succeeds("console-share-consumer jobs --group other --timeout-ms 1", "share-groups describe other"), "--to-earliest")
+	c.CreateTopicOn("idle", []int32{1})
+	fixture.Lacks(t, c.Succeeds("console-share-consumer idle --group other --timeout-ms 1", "share-groups describe other"), "--to-earliest")
 
 	c.Run("share-groups delete workers")
 	c.AwaitGone("status --output json", "share-records-dropped")
@@ -94,7 +94,7 @@ func TestTheMarkerOfAFinishedJobIsNoDroppedJob(t *testing.T) {
 	c := fixture.Start(t, 1, fixture.With(quickLocks...), fixture.With("transaction.state.log.num.partitions=1"))
 	c.CreateTopic("jobs", 1)
 	finish := func(group string) {
-		configure(t, c.Bootstrap, group, longLock, earliest)
+		configure(t, c.Bootstrap, group, longLock, "share.isolation.level=read_uncommitted")
 		m := newMember(t, coordinatorOf(t, c.Bootstrap, group), group, "a", "jobs").join()
 		expect(t, m.fetch(1), "0-0×1")
 		expect(t, m.acknowledgeAt(-1, false, acks(0, 0, accept)), "ok")

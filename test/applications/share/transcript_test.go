@@ -3,6 +3,7 @@ package share
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,16 @@ var transcriptProperties = append([]string{"allow.everyone.if.no.acl.found=true"
 func TestProtocolEqualsKafkas(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, append(transcriptProperties, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer")...)
-	compareTranscript(t, transcribe(t, b.Addr))
+	configure(t, b.Addr, "auditors", longLock-1, noBackoff)
+	configure(t, b.Addr, "workers", longLock-1, noBackoff, dropsJobs) // as Kafka does by default
+
+	got := transcribe(t, b.Addr)
+	i := slices.Index(got, "describe share.isolation.level: 0 read_committed false STRING")
+	if i < 0 {
+		t.Fatalf("the default isolation level is not read_committed:\n%s", strings.Join(got, "\n"))
+	}
+	got[i] = strings.Replace(got[i], "read_committed", "read_uncommitted", 1) // a deliberate difference
+	compareTranscript(t, got)
 }
 
 func compareTranscript(t *testing.T, got []string) {

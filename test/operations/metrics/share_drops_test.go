@@ -12,7 +12,7 @@ import (
 func TestDroppedJobsRaiseAnAlert(t *testing.T) {
 	c := fixture.Start(t, 1)
 	c.Produce("jobs", "key=value")
-	c.Run("share-groups reset-offsets workers --topic jobs --to-earliest --execute")
+	c.Run("configs alter --group workers --add-config share.redelivery.backoff.ms=0,errors.deadletterqueue.topic.name=")
 	c.Run("console-share-consumer jobs --group workers --release --max-messages 5")
 
 	startPrometheus(t, []string{c.Node(1).HTTP}).awaitFiring(t, "BarnabasShareGroupDropsRecords", `group="workers"`)

@@ -45,8 +45,9 @@ func bounds(validator string) (low, high float64, ok bool) {
 	return low, high, true
 }
 
-// ownDefaults take their value from the other internal topics.
+// ownDefaults are safer than Kafka's, or take their value from the other internal topics.
 var ownDefaults = []string{
+	"share.auto.offset.reset", "share.isolation.level",
 	"share.coordinator.state.topic.min.isr", "share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor",
 }
 

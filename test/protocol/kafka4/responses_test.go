@@ -55,6 +55,11 @@ func compare(t *testing.T, got, want []string) {
 var differences = map[string]string{
 	"OffsetFetch v9 to consumer from an epoch without a member": "UNKNOWN_MEMBER_ID", // Kafka has an internal error
 	"ShareGroupHeartbeat to share from an unknown member":       "UNKNOWN_MEMBER_ID", // Kafka first checks whether the group is full
+
+	// Our defaults skip no job, and run no aborted one.
+	"group config share.auto.offset.reset": "earliest DEFAULT_CONFIG STRING false DEFAULT_CONFIG:share.auto.offset.reset=earliest",
+	"group config share.isolation.level": "read_committed GROUP_CONFIG STRING false GROUP_CONFIG:share.isolation.level=read_committed " +
+		"DEFAULT_CONFIG:share.isolation.level=read_committed",
 }
 
 func TestResponsesEqualKafkas(t *testing.T) {

@@ -66,6 +66,8 @@ type broker struct {
 	addr  string
 	ids   map[string][16]byte
 	names map[[16]byte]string
+	// groupConfigs make a share group redeliver and drop records as Kafka's defaults do.
+	groupConfigs []kmsg.IncrementalAlterConfigsRequestResourceConfig
 }
 
 func newBroker(t *testing.T, addr string) *broker {

@@ -14,6 +14,8 @@ import (
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestMain(m *testing.M) { real.Main(m) }
@@ -59,6 +61,10 @@ func cross(states []state, actions ...[]action) (rows []row) {
 //tier:interop plays every generated case
 func TestGroupsBehaveAsKafkas(t *testing.T) {
 	ours := newBroker(t, real.Barnabas(t, 1, append([]string{patientWrites}, properties...)...).Addr)
+	ours.groupConfigs = []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+		{Name: "share.redelivery.backoff.ms", Value: new("0")},
+		{Name: "errors.deadletterqueue.topic.name", Value: new("")},
+	}
 	// Kafka starts only for a recording that must be written or checked.
 	kafka := sync.OnceValue(func() *broker {
 		all := slices.Concat(properties, kafkaProperties, []string{patientWrites, patientKRaft})

@@ -150,6 +150,16 @@ func (g *group) available() string {
 }
 
 // deliveryStates are those of the queue's first batch, which "a" has fetched.
+func (g *group) configureAsKafka() {
+	if g.groupConfigs == nil {
+		return
+	}
+	r := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: g.id, Configs: g.groupConfigs},
+	}}
+	g.until("the group is configured", func() bool { return ask[*kmsg.IncrementalAlterConfigsResponse](g, r).Resources[0].ErrorCode == 0 })
+}
+
 func deliveryStates() []state {
 	fetches := func(member string, records int32) func(*group) {
 		return func(g *group) {
@@ -159,7 +169,10 @@ func deliveryStates() []state {
 	acknowledges := func(a acknowledgement) func(*group) {
 		return func(g *group) { g.session("a").acknowledge(2, a) }
 	}
-	reset := func(g *group) { g.alterShareOffset("queue", 0, 0) }
+	reset := func(g *group) {
+		g.configureAsKafka()
+		g.alterShareOffset("queue", 0, 0)
+	}
 	return []state{
 		newState("acquired", reset, fetches("a", 4)),
 		newState("half acquired", reset, fetches("a", 2)),

@@ -180,6 +180,7 @@ func (b *Bank) configureQueue(c *client) error {
 			{Name: "share.auto.offset.reset", Value: new("earliest")},
 			// The reviewer rejects nothing, and only faults repeat a delivery. They must not use up the limit.
 			{Name: "share.delivery.count.limit", Value: new("10")},
+			{Name: "share.redelivery.backoff.max.ms", Value: new("500")},
 		},
 	}
 	request := &kmsg.IncrementalAlterConfigsRequest{Version: 1}

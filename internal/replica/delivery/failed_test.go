@@ -1,0 +1,42 @@
+package delivery
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/config"
+)
+
+func TestAPartitionStopsWhenItsFailedRecordsFillItAndTheWarningSaysSo(t *testing.T) {
+	c := testConfig()
+	c.KeepsFailed, c.MaxLocks, c.DeliveryLimit = true, 2000, 1
+	m := managerWith(t, 1<<20, 1)
+	m.o.Config = func(string) *config.Group { return c }
+	p := &Partition{m: m}
+	p.mu.letterErr = errNoLetterTopic
+	m.mu.groups["workers"] = map[Key]*Partition{{}: p}
+
+	// Of each three records, one is accepted, one is rejected and one runs out of attempts.
+	var failed int64
+	for w, now := &p.mu.w, time.Unix(0, 0); w.mayGrow(c); failed += 500 {
+		if problems := m.Problems(1); strings.Contains(problems[0].Cause, "no new records") {
+			t.Fatalf("with %d failed records, cause = %q, want no stop", failed, problems[0].Cause)
+		}
+
+		first := w.end
+		fetchBatches(w, &acquisition{member: "a", left: 1500, strict: true, grow: true, c: c, now: now}, 1500)
+		ack := Ack{First: first, Last: w.end - 1}
+		for range 500 {
+			ack.Types = append(ack.Types, Accept, Reject, Release)
+		}
+		if err := w.acknowledge("a", []Ack{ack}, c, now, new(Counts)); err != nil {
+			t.Fatalf("acknowledging failed: %s", err.Message)
+		}
+	}
+
+	const want = "19000 records that ran out of attempts on broker 1, and gets no new records from 1 partition"
+	if got := m.Problems(1)[0].Cause; !strings.Contains(strings.Replace(got, "19,000", "19000", 1), want) {
+		t.Errorf("cause = %q, want %q", got, want)
+	}
+}
