@@ -33,7 +33,7 @@ var clusterDefinitions = []Definition{
 	def("controller.socket.timeout.ms", TypeInt, "30000", anything, Medium, ReadOnly,
 		"Timeout of requests between the controller and brokers."),
 	def("default.replication.factor", TypeInt, "1", anything, Medium, ReadOnly,
-		"Default replication factor of new topics."),
+		"Default replication factor of new topics. With three voters or more, the default is offsets.topic.replication.factor, at most 3."),
 	def("delete.topic.enable", TypeBoolean, "true", anything, High, ReadOnly,
 		"Whether topics can be deleted."),
 	def("follower.replication.throttled.rate", TypeLong, "9223372036854775807", atLeast(0), Medium, ClusterWide,

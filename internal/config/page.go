@@ -75,6 +75,9 @@ to ~` + KeeperSubdirectory + `~ in ~metadata.log.dir~ or the first log directory
 KRaft data need an [import](../operate/migration/README.md). Unless one node is both the broker and the sole voter, internal topics default to three replicas (two with
 two voters) and ~listeners~ has Kafka's default. ~leader.imbalance.per.broker.percentage~ defaults to 0, so that every partition returns to its preferred leader, as under KRaft.
 
+With three voters or more, ~default.replication.factor~ defaults to ~offsets.topic.replication.factor~, at most 3. Where nothing sets ~min.insync.replicas~, a partition
+with three replicas or more needs two in sync, and any other one. Replicas that a move is adding do not count. Set it to 2 to get [eligible leader replicas](../internals/rejoining.md#eligible-leader-replicas) too.
+
 ## Defaults that differ from Kafka's
 
 ~queued.max.request.bytes~ defaults to 256 MiB, or to ~socket.request.max.bytes~ if that is larger, but to at most an eighth of the

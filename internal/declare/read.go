@@ -194,6 +194,9 @@ func (c Cluster) readTopicConfigs(ctx context.Context, topics map[string]*topicS
 			if entry.Value != nil {
 				topic.effective[entry.Name] = *entry.Value
 			}
+			if entry.Name == minISR && entry.Source == kmsg.ConfigSourceDefaultConfig {
+				topic.effective[minISR] = "1" // a higher default holds only while the topic has the replicas for it
+			}
 		}
 	}
 	return nil

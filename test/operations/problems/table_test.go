@@ -56,7 +56,7 @@ func TestEachProblemOfAClusterShowsEverywhereAndClears(t *testing.T) {
 	racks := func(_ testing.TB, n *fixture.Node) {
 		n.Properties = append(n.Properties, "broker.rack="+"aab"[n.ID-1:n.ID])
 	}
-	o := observe(t, 3, racks, fixture.With(roomyDisk, real.PatientPeers, "default.replication.factor=3"))
+	o := observe(t, 3, racks, fixture.With(roomyDisk, real.PatientPeers, "min.insync.replicas=1"))
 	var stopped []*fixture.Node
 	o.run([]problemCase{{
 		// As after growing one node to three.
