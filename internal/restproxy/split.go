@@ -5,6 +5,8 @@ import (
 	"iter"
 	"net/http"
 	"unicode/utf8"
+
+	"barnabas/internal/java/jackson"
 )
 
 // splitter decodes a body that has only values, as log shippers send it.
@@ -29,22 +31,34 @@ func (s splitter) decodeLines(body []byte) ([]entry, error) {
 // decodeArray returns a record for each element of a JSON array. null stays text: as a tombstone, it
 // would delete the key that all the records share.
 func (s splitter) decodeArray(body []byte) ([]entry, error) {
-	array, err := compact(withoutBOM(body))
-	if err != nil {
-		return nil, fail(http.StatusBadRequest, "invalid JSON: %v. /topics/TOPIC/lines takes one value on each line.", err)
-	}
-	if !array.isArray() {
-		return nil, fail(http.StatusUnprocessableEntity, "The body is not a JSON array. /topics/TOPIC/raw takes any body.")
+	text := withoutBOM(body)
+	in := jackson.NewDecoder(text)
+	elements := func(yield func([]byte) bool) {
+		in.Reset(text)
+		for in.Skip(); in.More(); {
+			if !yield(in.Value()) {
+				return
+			}
+		}
 	}
 
-	elements := func(yield func([]byte) bool) {
-		array.elements()(func(element compactJSON) bool { return yield(element) })
+	var entries []entry
+	var err error
+	if in.Peek() == '[' {
+		entries, err = s.entriesOf(elements, len(body))
+	} else {
+		in.Value() // a syntax error comes first
+		err = fail(http.StatusUnprocessableEntity, "The body is not a JSON array. /topics/TOPIC/raw takes any body.")
 	}
-	entries, err := s.entriesOf(elements, len(body))
+	if syntax := in.End(); syntax != nil {
+		return nil, fail(http.StatusBadRequest, "invalid JSON: %v. /topics/TOPIC/lines takes one value on each line.", syntax)
+	}
+
 	for i := range entries {
 		if !utf8.Valid(entries[i].value) {
 			return nil, fail(http.StatusUnprocessableEntity, "invalid UTF-8; /topics/TOPIC/lines takes any bytes").ofRecord(i)
 		}
+		entries[i].value = jackson.Compact(entries[i].value)
 	}
 	return entries, err
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"unicode/utf8"
+
+	"barnabas/internal/java/jackson"
 )
 
 // avroReader converts Avro's binary encoding to JSON in one pass. A payload can choose
@@ -192,7 +194,7 @@ func (r *avroReader) union(t *avroType) {
 	}
 	branch, start := t.children[i], len(r.out)
 	if r.value(branch); r.err == nil && r.needsName(t, branch, r.out[start:]) {
-		name := append(appendQuoted([]byte("{"), branch.name), ':')
+		name := append(jackson.AppendQuote([]byte("{"), branch.name), ':')
 		r.out = append(slices.Insert(r.out, start, name...), '}')
 	}
 }
@@ -215,7 +217,8 @@ func (r *avroReader) needsName(union, branch *avroType, text []byte) bool {
 		_, named := union.branchNamed(string(key))
 		return named
 	}
-	p := treeParser{rest: string(text), left: valueBudget()}
+	p := treeParser{left: valueBudget()}
+	p.in.Reset(text)
 	i, err := union.scalarBranch(p.value(0), false)
 	return err != nil || union.children[i] != branch
 }

@@ -2,11 +2,11 @@ package schema
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"unicode/utf8"
+
+	"barnabas/internal/java/jackson"
 )
 
 // object is a JSON object that keeps the order of its members, as registries do. The other
@@ -69,36 +69,21 @@ func parseTree(text string, left *budget) (any, error) {
 	if !utf8.ValidString(text) {
 		return nil, errNotUTF8
 	}
-	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
+	data := []byte(text)
+	if err := json.Unmarshal(data, new(json.RawMessage)); err != nil {
 		return nil, err
 	}
-	p := treeParser{rest: text, left: left}
+	p := treeParser{left: left}
+	p.in.Reset(data)
 	tree := p.value(0)
 	return tree, p.err
 }
 
 // treeParser reads JSON that is known to be valid.
 type treeParser struct {
-	rest string
+	in   jackson.Decoder
 	left *budget
 	err  error
-}
-
-func (p *treeParser) peek() byte {
-	p.rest = strings.TrimLeft(p.rest, " \t\r\n,:")
-	return p.rest[0]
-}
-
-// more reports whether an array or an object has another element, and otherwise leaves it.
-func (p *treeParser) more() bool {
-	if p.err != nil {
-		return false
-	}
-	if c := p.peek(); c != ']' && c != '}' {
-		return true
-	}
-	p.rest = p.rest[1:]
-	return false
 }
 
 // value consumes the next JSON value and returns it as nil, bool, string, json.Number, []any or
@@ -116,58 +101,38 @@ func (p *treeParser) value(depth int) any {
 		return nil
 	}
 
-	switch p.peek() {
+	switch kind := p.in.Peek(); kind {
 	case '"':
 		return p.text()
+	case '0':
+		return json.Number(p.in.Value())
+	case 't', 'f':
+		p.in.Skip()
+		return kind == 't'
 	case '[':
 		list := []any{}
-		for p.rest = p.rest[1:]; p.more(); {
+		for p.in.Skip(); p.err == nil && p.in.More(); {
 			list = append(list, p.value(depth+1))
 		}
 		return list
 	case '{':
 		o := new(object)
-		for p.rest = p.rest[1:]; p.more(); {
+		for p.in.Skip(); p.err == nil && p.in.More(); {
 			key := p.text()
 			o.set(key, p.value(depth+1))
 		}
 		return o
 	}
-
-	end := strings.IndexAny(p.rest, " \t\r\n,]}")
-	if end < 0 {
-		end = len(p.rest)
-	}
-	token := p.rest[:end]
-	switch p.rest = p.rest[end:]; token {
-	case "null":
-		return nil
-	case "true", "false":
-		return token == "true"
-	}
-	return json.Number(token)
+	p.in.Skip() // null
+	return nil
 }
 
 func (p *treeParser) text() string {
-	end := 1
-	for ; p.rest[end] != '"'; end++ {
-		if p.rest[end] == '\\' {
-			end++
-		}
+	text, err := jackson.Unquote(p.in.Value())
+	if err != nil {
+		p.err = fmt.Errorf(`a string has a \u escape that is %w`, err)
 	}
-	quoted := p.rest[:end+1]
-	if p.rest = p.rest[end+1:]; !strings.Contains(quoted, `\`) {
-		return quoted[1:end]
-	}
-	var s string
-	_ = json.Unmarshal([]byte(quoted), &s) // it is valid
-	const replacement = "\ufffd"
-	if n := strings.Count(s, replacement); n > 0 {
-		if n > strings.Count(quoted, replacement)+strings.Count(strings.ToLower(quoted), `\ufffd`) {
-			p.err = errors.New(`a string has a \u escape that is half of a surrogate pair`)
-		}
-	}
-	return s
+	return string(text)
 }
 
 // treeStyle prints a tree without spaces, and escapes what Java's Jackson escapes.
@@ -183,7 +148,7 @@ func (s treeStyle) append(out []byte, tree any) []byte {
 	case nil:
 		return append(out, "null"...)
 	case string:
-		return appendQuoted(out, v)
+		return jackson.AppendQuote(out, v)
 	case json.Number:
 		if s.number != nil {
 			return append(out, s.number(v)...)
@@ -207,25 +172,11 @@ func (s treeStyle) append(out []byte, tree any) []byte {
 			if i > 0 {
 				out = append(out, ',')
 			}
-			out = s.append(append(appendQuoted(out, key), ':'), v.values[key])
+			out = s.append(append(jackson.AppendQuote(out, key), ':'), v.values[key])
 		}
 		return append(out, '}')
 	}
 	return fmt.Append(out, tree)
-}
-
-func appendQuoted(out []byte, s string) []byte {
-	out = append(out, '"')
-	for _, c := range []byte(s) {
-		if i := strings.IndexByte("\"\\\b\t\n\f\r", c); i >= 0 {
-			out = append(out, '\\', `"\btnfr`[i])
-		} else if c < ' ' {
-			out = fmt.Appendf(out, `\u%04X`, c)
-		} else {
-			out = append(out, c)
-		}
-	}
-	return append(out, '"')
 }
 
 // brief returns the start of a value, for an error message.

@@ -2,9 +2,10 @@ package coordinatorlog
 
 import (
 	"encoding/base64"
-	"fmt"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/java/jackson"
 )
 
 // object writes a JSON object as Jackson does: no blanks, fields in order, and
@@ -40,19 +41,4 @@ func bytesText(b []byte) string {
 	return `"` + base64.StdEncoding.EncodeToString(b) + `"`
 }
 
-func quoted(s string) string {
-	b := []byte{'"'}
-	for _, c := range []byte(s) {
-		switch {
-		case c == '"' || c == '\\':
-			b = append(b, '\\', c)
-		case c >= 0x20:
-			b = append(b, c)
-		case strings.IndexByte("\b\t\n\f\r", c) >= 0:
-			b = append(b, '\\', "btn.fr"[c-'\b'])
-		default:
-			b = fmt.Appendf(b, `\u%04X`, c)
-		}
-	}
-	return string(append(b, '"'))
-}
+func quoted(s string) string { return string(jackson.AppendQuote(nil, s)) }

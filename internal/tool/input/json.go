@@ -2,14 +2,13 @@ package input
 
 import (
 	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"barnabas/internal/java/jackson"
 	"barnabas/internal/tool/cli"
 )
 
@@ -45,28 +44,28 @@ func ReadJSON(file string) (*Document, error) {
 
 func parseJSON(file string, data []byte) (*Document, error) {
 	d := &Document{file: file, data: data}
-	if d.Root(); d.err != nil { // too deep
-		return nil, d.err
-	}
-	if !json.Valid(data) {
-		err := json.Unmarshal(data, new(json.RawMessage))
-		at := len(data)
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			at = max(int(syntax.Offset)-1, 0)
+	in := jackson.NewDecoder(data)
+	for in.Skip(); in.Depth() > 0 && in.Err() == nil; in.Skip() {
+		if in.Depth() > MaxDepth {
+			return nil, d.errorAt(in.Offset()-1, "nested deeper than the limit of %d levels", MaxDepth)
 		}
-		if r, size := utf8.DecodeRune(data[at:]); size > 1 { // package json names only its first byte
-			err = fmt.Errorf("invalid character %#U", r)
-		}
-		return nil, d.errorAt(at, "invalid JSON: %v", err)
 	}
-	return d, nil
+
+	syntax := in.End()
+	if syntax == nil {
+		return d, nil
+	}
+	if r, size := utf8.DecodeRune(data[syntax.Offset:]); size > 1 { // it may be invisible, or look like ASCII
+		return nil, d.errorAt(syntax.Offset, "invalid JSON: invalid character %#U", r)
+	}
+	return nil, d.errorAt(syntax.Offset, "invalid JSON: %v", syntax.Cause)
 }
 
 // Err returns the first problem that a Value found.
 func (d *Document) Err() error { return d.err }
 
 // Root returns the top-level value.
-func (d *Document) Root() Value { return d.valueAt(0, "document") }
+func (d *Document) Root() Value { return Value{doc: d}.next(jackson.NewDecoder(d.data), "document") }
 
 func (d *Document) errorAt(offset int, format string, args ...any) error {
 	before := d.data[:offset]
@@ -74,33 +73,18 @@ func (d *Document) errorAt(offset int, format string, args ...any) error {
 	return &Error{d.file, bytes.Count(before, []byte("\n")) + 1, column, fmt.Sprintf(format, args...)}
 }
 
-func isSeparator(c byte) bool { return c <= ' ' || c == ',' || c == ':' }
+// enter returns a decoder that is inside an array or an object.
+func (v Value) enter() *jackson.Decoder {
+	in := jackson.NewDecoder(v.raw())
+	in.Skip()
+	return in
+}
 
-// valueAt returns the first value at or after an offset. It is empty at a closing bracket.
-func (d *Document) valueAt(at int, name string) Value {
-	for at < len(d.data) && isSeparator(d.data[at]) {
-		at++
-	}
-	start, depth := at, 0
-	for ; at < len(d.data); at++ {
-		switch c := d.data[at]; {
-		case c == '"':
-			for at++; at < len(d.data) && d.data[at] != '"'; at++ {
-				if d.data[at] == '\\' {
-					at++
-				}
-			}
-		case c == '{' || c == '[':
-			if depth++; depth > MaxDepth {
-				Value{doc: d, start: at}.Fail("nested deeper than the limit of %d levels", MaxDepth)
-			}
-		case depth == 0 && (c == '}' || c == ']' || isSeparator(c)):
-			return Value{d, name, start, at}
-		case c == '}' || c == ']':
-			depth--
-		}
-	}
-	return Value{d, name, start, len(d.data)}
+// next consumes a part of v, from a decoder that began at v's start.
+func (v Value) next(in *jackson.Decoder, name string) Value {
+	length := len(in.Value())
+	end := v.start + in.Offset()
+	return Value{v.doc, name, end - length, end}
 }
 
 // Fail records a problem at the value's position.
@@ -126,15 +110,9 @@ func (v Value) expect(first, kind string) bool {
 	return v.doc.err == nil
 }
 
-func (v Value) unquote() (s string) {
-	raw := v.raw()
-	if bytes.IndexByte(raw, '\\') < 0 {
-		return string(raw[1 : len(raw)-1])
-	}
-	if err := json.Unmarshal(raw, &s); err != nil {
-		v.Fail("%v", err)
-	}
-	return s
+func (v Value) unquote() string {
+	text, _ := jackson.Unquote(v.raw()) // U+FFFD matches no name
+	return string(text)
 }
 
 // Text returns a non-empty string without surrounding whitespace.
@@ -172,9 +150,10 @@ func (v Value) Items() iter.Seq[Value] {
 			return
 		}
 		name := v.name + "[]"
-		item := v.doc.valueAt(v.start+1, name)
-		for item.end > item.start && yield(item) && v.doc.err == nil {
-			item = v.doc.valueAt(item.end, name)
+		for in := v.enter(); in.More(); {
+			if !yield(v.next(in, name)) || v.doc.err != nil {
+				return
+			}
 		}
 	}
 }
@@ -190,9 +169,10 @@ func (v Value) Fields(names ...string) []Value {
 	if !v.expect("{", "an object") {
 		return fields
 	}
-	for key := d.valueAt(v.start+1, ""); key.end > key.start && d.err == nil; {
+	for in := v.enter(); d.err == nil && in.More(); {
+		key := v.next(in, "")
 		name := strings.ToLower(key.unquote())
-		value := d.valueAt(key.end, name)
+		value := v.next(in, name)
 		switch i := slices.Index(names, name); {
 		case i < 0:
 			key.unknownField(name, names)
@@ -201,7 +181,6 @@ func (v Value) Fields(names ...string) []Value {
 		default:
 			fields[i] = value
 		}
-		key = d.valueAt(value.end, "")
 	}
 	return fields
 }
