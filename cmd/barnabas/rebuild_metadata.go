@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/launch/preflight"
 	"barnabas/internal/launch/rebuild"
 	"barnabas/internal/sys/vfs"
@@ -146,11 +147,13 @@ func readInventories(paths []string) ([]rebuild.Inventory, error) {
 	return inventories, nil
 }
 
+const maxInventorySize = 1 << 30
+
 func readInventory(path string) (rebuild.Inventory, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return rebuild.OfDirs(vfs.OS, []string{path})
 	}
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path, maxInventorySize)
 	if err != nil {
 		return rebuild.Inventory{}, err
 	}

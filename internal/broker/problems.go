@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/backup"
 	"barnabas/internal/cluster/balancer"
 	"barnabas/internal/diagnosis"
+	"barnabas/internal/java/keystore"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/security"
 	"barnabas/internal/security/zkauth"
@@ -68,7 +69,7 @@ func (b *Broker) fixedCertificates() map[string][]*x509.Certificate {
 	}
 	if chain := c.String("schema.registry.tls.cert.file"); chain != "" && b.registry != nil {
 		key := cmp.Or(c.String("schema.registry.tls.key.file"), chain)
-		if pair, err := tls.LoadX509KeyPair(chain, key); err == nil {
+		if pair, err := keystore.LoadPEM(chain, key); err == nil {
 			add("the schema registry", &tls.Config{Certificates: []tls.Certificate{pair}})
 		}
 	}

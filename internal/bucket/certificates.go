@@ -5,9 +5,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
+
+	"barnabas/internal/java/textfile"
 )
 
 const (
@@ -28,6 +29,8 @@ func parseCertificates(prefix string, get func(string) string) (*x509.CertPool, 
 	return pool, nil
 }
 
+const maxTrustFileSize = 16 << 20
+
 func readCertificates(prefix string, get func(string) string) ([]*x509.Certificate, error) {
 	property := prefix + keyTrusted
 	text := get(property)
@@ -39,7 +42,7 @@ func readCertificates(prefix string, get func(string) string) ([]*x509.Certifica
 		return nil, fmt.Errorf("set only one of %s and %s", prefix+keyTrustFile, property)
 	case file != "":
 		property = prefix + keyTrustFile
-		data, err := os.ReadFile(file)
+		data, err := textfile.Read(file, maxTrustFileSize)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", property, err)
 		}

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"barnabas/internal/java/textfile"
 )
 
 const (
@@ -101,6 +103,11 @@ func (s Store) open() (format, []byte, error) {
 	}
 	if len(data) > maxStoreSize {
 		return nil, nil, fmt.Errorf("%w: it is larger than %d bytes", ErrFormat, maxStoreSize)
+	}
+	if textfile.IsUTF16(data) { // PEM; no binary format begins so
+		if data, err = textfile.Decode(data); err != nil {
+			return nil, nil, err
+		}
 	}
 	f, err := detect(data)
 	return f, data, err

@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/java/properties"
+	"barnabas/internal/java/textfile"
 )
 
 const (
@@ -115,7 +116,7 @@ func DefaultProfile() (string, error) {
 	if err != nil {
 		return "", nil // services and containers often have no home directory
 	}
-	name, err := os.ReadFile(filepath.Join(dir, defaultProfileFile))
+	name, err := textfile.Read(filepath.Join(dir, defaultProfileFile), properties.MaxFileSize)
 	// Their HOME may also be another user's directory, or /dev/null.
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
 		return "", nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/tool/cli"
 )
 
@@ -73,11 +74,10 @@ func indexLineEnd(data []byte) int {
 // warnOfEncoding reports the marks that editors put in a file. Records are data,
 // so the marks are sent unchanged.
 func warnOfEncoding(c *cli.Call, start []byte) {
-	zeros := func(at int) bool { return len(start) >= 4 && start[at] == 0 && start[at+2] == 0 }
 	switch {
 	case bytes.HasPrefix(start, []byte("\ufeff")):
 		fmt.Fprintln(c.Err, "Warning: the input begins with a byte order mark (BOM), which is sent as part of the first record.")
-	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasPrefix(start, []byte("\xfe\xff")), zeros(0) != zeros(1):
+	case textfile.IsUTF16(start):
 		fmt.Fprintln(c.Err, "Warning: the input looks like UTF-16 and is sent unchanged. To convert it: iconv -f UTF-16 -t UTF-8")
 	}
 }

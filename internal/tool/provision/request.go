@@ -4,11 +4,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/java/properties"
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/tool/cli"
 )
 
@@ -153,7 +154,7 @@ func (r *request) readOwnCertificates(a *cli.Args) error {
 	if !a.Has("client-ca") {
 		return nil
 	}
-	text, err := os.ReadFile(a.Text("client-ca"))
+	text, err := textfile.Read(a.Text("client-ca"), properties.MaxFileSize)
 	if err == nil {
 		r.ownCA, err = decodeCertificates(text)
 	}

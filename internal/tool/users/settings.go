@@ -17,6 +17,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/schema"
 	"barnabas/internal/security"
@@ -131,9 +132,9 @@ func (u *usersCall) choosePassword() (string, error) {
 		defer file.Close()
 		in = file
 	}
-	data, err := io.ReadAll(io.LimitReader(in, maxPasswordBytes+1))
+	data, err := textfile.ReadAll(in, 4*maxPasswordBytes) // UTF-16 takes more
 	if err != nil {
-		return "", err
+		return "", cli.Errorf("--password-file: %v", err)
 	}
 	// Clients disagree on how to normalize other characters, and properties lose the spaces at their ends.
 	password := strings.TrimRight(string(data), "\r\n")

@@ -66,3 +66,16 @@ func TestNoProducerGetsAShortTimeoutWithoutIdempotence(t *testing.T) {
 		}
 	}
 }
+
+func TestAPasswordFileIsReadAsAnEditorSavedIt(t *testing.T) {
+	args, err := Command().Parse(strings.Fields("create app --password-file -"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, saved := range []string{"pw\n", "\ufeffpw\r\n", "pw\r\n\x1a", "\xff\xfep\x00w\x00\r\x00\n\x00"} {
+		u := &usersCall{Call: &cli.Call{Args: args, In: strings.NewReader(saved)}}
+		if got, err := u.choosePassword(); got != "pw" || err != nil {
+			t.Errorf("password in %q = %q, %v, want \"pw\"", saved, got, err)
+		}
+	}
+}

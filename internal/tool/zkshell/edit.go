@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/tool/cli"
 
 	"golang.org/x/term"
@@ -14,15 +15,15 @@ import (
 // lines returns the shell's next input line; io.EOF ends the shell.
 type lines func(prompt string) (string, error)
 
-// plainLines reads standard input as it is.
+// plainLines reads standard input without editing.
 func plainLines(r io.Reader) lines {
-	in := bufio.NewReader(r)
+	in := bufio.NewReader(textfile.NewReader(r))
 	return func(string) (string, error) {
-		line, err := in.ReadString('\n')
-		if line != "" {
-			err = nil
+		line, err := in.ReadBytes('\n')
+		if len(line) > 0 {
+			line, err = textfile.Clean(line)
 		}
-		return strings.TrimRight(line, "\r\n"), err
+		return strings.TrimRight(string(line), "\r\n"), err
 	}
 }
 

@@ -3,12 +3,13 @@ package zkshell
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/java/properties"
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/zookeeper"
@@ -291,7 +292,7 @@ func (s *shell) reconfig(flags map[string]string, _ []string) error {
 	}
 
 	if file {
-		text, err := os.ReadFile(flags["file"])
+		text, err := textfile.Read(flags["file"], properties.MaxFileSize)
 		if err != nil {
 			return cli.Errorf("Cannot read %s: %v", path.Clean(flags["file"]), err)
 		}
