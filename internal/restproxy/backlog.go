@@ -95,7 +95,7 @@ func (p *progress) endDelivery() {
 	p.flow.delivering--
 }
 
-// acknowledge records that a leader has stored a batch. It is called only during the delivery.
+// acknowledge records that a leader has stored a batch, or rejected records for good. It is called only during the delivery.
 func (p *progress) acknowledge(throttled bool) {
 	p.backlog.mu.Lock()
 	defer p.backlog.mu.Unlock()

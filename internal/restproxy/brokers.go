@@ -113,8 +113,8 @@ func (b brokers) produce(ctx context.Context, leader int32, request *kmsg.Produc
 	}
 
 	response, err := request.RequestWith(ctx, b.client.Broker(int(leader)))
-	isStored := func(p kmsg.ProduceResponseTopicPartition) bool { return p.ErrorCode == 0 }
-	if err == nil && len(response.Topics) == 1 && slices.ContainsFunc(response.Topics[0].Partitions, isStored) {
+	isFinal := func(p kmsg.ProduceResponseTopicPartition) bool { return p.ErrorCode == 0 || len(p.ErrorRecords) > 0 }
+	if err == nil && len(response.Topics) == 1 && slices.ContainsFunc(response.Topics[0].Partitions, isFinal) {
 		b.progress.acknowledge(response.ThrottleMillis > 0)
 	}
 	return response, err

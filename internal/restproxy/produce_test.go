@@ -254,6 +254,38 @@ func TestARequestGoesOnWhileItsQuotaLetsItAdvance(t *testing.T) {
 	}
 }
 
+// slowJudge takes a second for each batch, and names only its first invalid record.
+type slowJudge struct{ *fakeCluster }
+
+func (c slowJudge) produce(ctx context.Context, leader int32, request *kmsg.ProduceRequest) (*kmsg.ProduceResponse, error) {
+	if !pacing.Sleep(ctx, time.Second) {
+		return nil, ctx.Err()
+	}
+	response, err := c.fakeCluster.produce(ctx, leader, request)
+	result := &response.Topics[0].Partitions[0]
+	result.ErrorRecords = result.ErrorRecords[:min(len(result.ErrorRecords), 1)]
+	return response, err
+}
+
+func TestARequestGoesOnWhileItsRecordsAreRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := slowJudge{newFakeCluster(func() (error, bool) { return nil, true })}
+		c.partitions, c.maxBatchBytes = 1, firstBatchLimit
+		var entries []entry
+		for i := range 100 {
+			entries = append(entries, numbered(i, 10))
+			if i%2 == 0 {
+				entries[i].key = nil
+			}
+		}
+
+		err := deliver(t.Context(), c, "t", entries)
+		if f := summarize(entries); err != nil || f == nil || f.status() != http.StatusUnprocessableEntity || len(c.logs[0]) != 50 {
+			t.Errorf("failure = %v (%v) with %d records stored, want 422 with 50", f, err, len(c.logs[0]))
+		}
+	})
+}
+
 func TestATopicThatShrinksDuringARequestIsNoPermanentFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *fakeCluster
