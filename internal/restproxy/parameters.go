@@ -2,7 +2,6 @@ package restproxy
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,10 +10,6 @@ import (
 
 	"barnabas/internal/protocol/record"
 )
-
-// cloudEventsHeaders stands for the attributes of a CloudEvent in binary mode, whose names vary. There
-// is no other wildcard, because senders put credentials into headers of all kinds.
-const cloudEventsHeaders = "ce-*"
 
 // recordParameters say what to store, so ignoring one would store something else than its sender wants.
 var recordParameters = []string{"key", "header", "partition"}
@@ -68,19 +63,33 @@ func (s *Server) warnIgnored(r *http.Request, message string, names []string) {
 }
 
 // templateOf returns what the records of a request to /raw, /lines or /array share: all but their values.
-func (s *Server) templateOf(r *http.Request) (entry, error) {
+// isWholeBody means that the body is one record, which the request's Content-Type then describes.
+func (s *Server) templateOf(r *http.Request, isWholeBody bool) (entry, error) {
 	query, err := s.parseQuery(r, "key", "header")
 	if err != nil {
 		return entry{}, err
 	}
 
-	wildcards := slices.DeleteFunc(slices.Clone(query["header"]), func(name string) bool {
-		return !strings.Contains(name, "*") || strings.EqualFold(name, cloudEventsHeaders)
+	falseWildcards := slices.DeleteFunc(slices.Clone(query["header"]), func(name string) bool {
+		return !strings.Contains(name, "*") || isCloudEvents(name)
 	})
-	s.warnIgnored(r, "REST proxy took a header's name literally; the only wildcard is "+cloudEventsHeaders, wildcards)
-	return newTemplate(query, r.Header)
+	s.warnIgnored(r, "REST proxy took a header's name literally; the only wildcard is "+cloudEventsHeaders, falseWildcards)
+
+	e, err := newTemplate(query, r.Header)
+	if err != nil || !slices.ContainsFunc(query["header"], isCloudEvents) {
+		return e, err
+	}
+	e.headers = append(e.headers, cloudEventsAttributes(r.Header)...)
+
+	// The Kafka binding has the event's datacontenttype here, and its readers tell the two modes apart by it.
+	isStored := slices.ContainsFunc(e.headers, func(h record.Header) bool { return h.Key == "content-type" })
+	if contentType := r.Header.Get("Content-Type"); isWholeBody && contentType != "" && !isStored {
+		e.headers = append(e.headers, record.Header{Key: "content-type", Value: []byte(contentType)})
+	}
+	return e, nil
 }
 
+// newTemplate takes the key, and the headers that are named singly.
 func newTemplate(query url.Values, sent http.Header) (entry, error) {
 	e := entry{partition: anyPartition, timestamp: record.NoTimestamp}
 	switch keys := query["key"]; len(keys) {
@@ -93,14 +102,14 @@ func newTemplate(query url.Values, sent http.Header) (entry, error) {
 
 	// Each name counts once, or a short URL could copy one long header thousands of times.
 	seen := map[string]bool{}
-	for _, name := range expandWildcard(query["header"], sent) {
+	for _, name := range query["header"] {
 		lower := strings.ToLower(name)
 		switch {
 		case lower == "authorization" || lower == "proxy-authorization" || lower == "cookie":
 			return e, fail(http.StatusUnprocessableEntity, "The header %s holds credentials, and is never stored.", name)
 		case name == "" || strings.ContainsAny(name, ", :"):
 			return e, fail(http.StatusBadRequest, "%.60q is not the name of a header. Repeat header=NAME for each.", name)
-		case seen[lower]:
+		case seen[lower] || isCloudEvents(name):
 			continue
 		}
 
@@ -112,17 +121,4 @@ func newTemplate(query url.Values, sent http.Header) (entry, error) {
 	return e, nil
 }
 
-// expandWildcard replaces cloudEventsHeaders with the names that were sent, in lower case as CloudEvents spells them.
-func expandWildcard(names []string, sent http.Header) []string {
-	expanded := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.EqualFold(name, cloudEventsHeaders) })
-	if len(expanded) == len(names) {
-		return names
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(sent)) {
-		if lower := strings.ToLower(name); strings.HasPrefix(lower, strings.TrimSuffix(cloudEventsHeaders, "*")) {
-			expanded = append(expanded, lower)
-		}
-	}
-	return expanded
-}
+func isCloudEvents(name string) bool { return strings.EqualFold(name, cloudEventsHeaders) }

@@ -87,13 +87,19 @@ func TestRequestsToOneProxy(t *testing.T) {
 		proxy.post("/topics/batches/lines?key=k", compress(t, "one\r\n\ntwo\n"), "Content-Encoding", "gzip").expect(t, 200, `"offset":1`)
 		proxy.post("/topics/batches/array/?key=k&user_id=7", "\ufeff[null, 1.10]", "Content-Type", "text/plain").expect(t, 200, `"offset":3`)
 		proxy.post("/topics/batches/?async=true", "\ufeff"+envelope(`{"value":4}`), "Content-Type", jsonType).expect(t, 200, `"offset":4`)
-		proxy.post("/topics/batches/raw/?header=ce-*", "\ufeffevent", "Ce-Id", "9").expect(t, 200)
+		proxy.post("/topics/batches/raw/?header=ce-*", "\ufeffevent", "Ce-Id", "9%25", "Content-Type", "text/plain").expect(t, 200)
+		proxy.post("/topics/batches/lines", "\xff\xfe\xe9\x00\r\x00\n\x00\x0a\x01").expect(t, 200)
+		proxy.post("/topics/batches/array", "\xfe\xff\x00[\x007\x00]").expect(t, 200)
+		proxy.post("/topics/batches/raw", "\xff\xfea\x00").expect(t, 200)
+		proxy.post("/topics/batches/lines", "\xff\xfe\x00\x00a\x00\x00\x00").expect(t, 400, "UTF-32")
 		proxy.post("/topics/batches/lines", "\n").expect(t, 200, `"offsets":[]`)
 		proxy.post("/topics/batches", "[1]", "Content-Type", "application/json").expect(t, 415, "/lines", "/array", "/raw")
 
-		fixture.Equal(t, c.In(t).Read("batches", 0), "0:k=one", "1:k=two", "2:k=null", "3:k=1.10", "4:=4", "5:=\ufeffevent")
-		if got := fmt.Sprintf("%s", readAll(t, c.In(t), "batches", 1)[position{0, 5}].Headers); got != "[{ce-id 9}]" {
-			t.Errorf("the event's headers = %s, want [{ce-id 9}]", got)
+		fixture.Equal(t, c.In(t).Read("batches", 0), "0:k=one", "1:k=two", "2:k=null", "3:k=1.10", "4:=4", "5:=\ufeffevent",
+			"6:=é", "7:=\u010a", "8:=7", "9:=\xff\xfea\x00")
+		const want = "[{ce_id 9%} {content-type text/plain}]"
+		if got := fmt.Sprintf("%s", readAll(t, c.In(t), "batches", 1)[position{0, 5}].Headers); got != want {
+			t.Errorf("the event's headers = %s, want %s", got, want)
 		}
 	})
 
