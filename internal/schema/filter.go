@@ -118,7 +118,7 @@ func (f *Filter) Matches(key, value []byte) bool {
 	return slices.ContainsFunc(f.alternatives, func(all []condition) bool { return !slices.ContainsFunc(all, fails) })
 }
 
-// parseValue returns data as JSON, or else as a string.
+// parseValue returns data as JSON, or else as a string. Bare digits are a string, as the key 1234 is.
 func parseValue(data []byte) (v any) {
 	if data == nil || len(data) > maxOutput {
 		return nil
@@ -129,6 +129,9 @@ func parseValue(data []byte) (v any) {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	_ = d.Decode(&v) // it is valid
+	if digits, ok := v.(json.Number); ok {
+		return string(digits)
+	}
 	return v
 }
 
@@ -178,8 +181,9 @@ func (f *Filter) holds(c condition, v any, path []string) bool {
 	return ordered && order == 0
 }
 
-// compare orders a field and a literal: as numbers if either is one, which includes the
-// strings in which Protobuf's JSON has its 64-bit integers; as times if both are; else as text.
+// compare orders a field and a literal: as numbers if the field is one; as times if both are; else as text.
+// A string of digits is ordered as a number, because Protobuf's JSON has its 64-bit integers in strings.
+// But it equals only the same text: the postal code 01234 is not 1234.
 func (f *Filter) compare(v any, c condition) (order int, ordered bool) {
 	var text string
 	switch v := v.(type) {
@@ -198,7 +202,7 @@ func (f *Filter) compare(v any, c condition) (order int, ordered bool) {
 	_, typed := v.(json.Number)
 	orders := strings.ContainsAny(c.operator, "<>")
 	switch {
-	case literalIsNumber && (typed || !c.quoted):
+	case literalIsNumber && (typed || orders && !c.quoted):
 		if !fieldIsNumber {
 			return 0, false
 		}

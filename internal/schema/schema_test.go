@@ -221,6 +221,22 @@ func TestFilters(t *testing.T) {
 	}
 }
 
+func TestATextFieldEqualsOnlyTheSameText(t *testing.T) {
+	texts := []string{"01234", "1234", "001234", "1234.0", "1.234e3", "+1234"}
+	for _, stored := range texts {
+		for _, sought := range texts {
+			for _, field := range []string{"zip", "key"} {
+				for operator, want := range map[string]bool{" = ": stored == sought, " != ": stored != sought, " >= ": true} {
+					filter := field + operator + sought
+					if got := NewFilter(filter, false).Matches([]byte(stored), []byte(`{"zip":"`+stored+`"}`)); got != want {
+						t.Errorf("filter %s on the text %s: matches = %t, want %t", filter, stored, got, want)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestAServerErrorLeadsToTheNextAddress(t *testing.T) {
 	serving := func(status int, body string) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
