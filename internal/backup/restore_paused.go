@@ -128,7 +128,7 @@ func (r *restorer) checkFinished(ctx context.Context, topic string) error {
 		}
 		concerned := topic == "" || plan.As == "" || plan.As == topic
 		if concerned && awaitsCommand(plan, status) {
-			return fmt.Errorf("a restore has not finished; first repeat barnabas restore%s", plan.Selection)
+			return fmt.Errorf("a restore has not finished; first repeat barnabas restore%s", quoteOptions(plan.Selection))
 		}
 	}
 	return nil

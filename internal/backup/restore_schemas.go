@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
@@ -54,7 +55,7 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 	for _, other := range ids {
 		if other != id {
 			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the backup also has a deleted %s topic, whose schemas were "+
-				"neither compared nor restored; barnabas restore --topic %[1]s --topic-id=%s --bootstrap-server HOST:PORT adds them", wire.SchemasTopic, other))
+				"neither compared nor restored; barnabas restore --topic %[1]s --topic-id=%s --bootstrap-server HOST:PORT adds them", wire.SchemasTopic, problem.Quote(other)))
 		}
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/zk/jute"
 )
 
@@ -45,7 +46,7 @@ func (b *Broker) confirmAccess(ctx context.Context) error {
 func (b *Broker) unappliedAccess() (err error) {
 	for _, w := range b.config.Load().UnappliedAccess() {
 		err = errors.Join(err, fmt.Errorf("dynamic config %s controls access but is invalid (%s); remove it with: "+
-			"barnabas configs --zookeeper HOST:PORT --alter --broker %d --delete-config %[1]s", w.Key, w.Text, b.info.ID))
+			"barnabas configs --zookeeper HOST:PORT --alter --broker %d --delete-config %[1]s", problem.Quote(w.Key), w.Text, b.info.ID))
 	}
 	return err
 }

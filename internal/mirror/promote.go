@@ -190,7 +190,7 @@ func (r *runner) checkPromotable(f *findings, topics []string, pattern string) e
 	// its topics from one with a mistyped pattern.
 	if !r.hadTopics && len(r.manager.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
 		return fmt.Errorf("the link mirrors no topic; check its pattern, and its ACLs at the source. If all its topics "+
-			"were deleted, end the link with `barnabas mirror delete --name %s --bootstrap-server HOST:PORT`", r.link.Name)
+			"were deleted, end the link with `barnabas mirror delete --name %s --bootstrap-server HOST:PORT`", problem.Quote(r.link.Name))
 	}
 
 	// The required topics include a deleted one only if the link awaits no other.
@@ -202,7 +202,7 @@ func (r *runner) checkPromotable(f *findings, topics []string, pattern string) e
 		return fmt.Errorf("the topics were deleted at the source (%s); keep their copies with `mirror failover --topics`", joinSome(deleted))
 	}
 	return fmt.Errorf("the topics were deleted at the source (%s); keep their copies and end the link with "+
-		"`barnabas mirror failover --latest --name %s --bootstrap-server HOST:PORT`", joinSome(deleted), r.link.Name)
+		"`barnabas mirror failover --latest --name %s --bootstrap-server HOST:PORT`", joinSome(deleted), problem.Quote(r.link.Name))
 }
 
 // without returns the names that are not among the sorted ones.

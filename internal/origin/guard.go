@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -74,7 +75,7 @@ func (g *Guard) Approve() { g.approved.Store(true) }
 // Remedy tells an operator how to take over.
 func Remedy(token string) string {
 	return fmt.Sprintf("If this is no drill and any other copy is stopped for good, run: barnabas configs --alter "+
-		"--entity-type brokers --entity-default --add-config %s=%s", config.TierTakeover, token)
+		"--entity-type brokers --entity-default --add-config %s=%s", config.TierTakeover, problem.Quote(token))
 }
 
 // Run gets the ids of this broker's directories confirmed, and then accepts other brokers until ctx ends.

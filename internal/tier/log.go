@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -203,7 +204,7 @@ func (l *Log) checkGap(s *state, localStart int64) error {
 	}
 	return fmt.Errorf("offsets %d-%d are %w %s; restore the newest catalog and its objects, "+
 		"or give them up: barnabas accept-loss --topic %s --partition %d --offsets %[1]d-%[2]d --bootstrap-server HOST:PORT",
-		s.End, localStart-1, errGap, s.prefix+catalog.Key, l.p.Topic, l.p.Index)
+		s.End, localStart-1, errGap, s.prefix+catalog.Key, problem.Quote(l.p.Topic), l.p.Index)
 }
 
 var errGap = errors.New("neither local nor in")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/balance"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/prose"
 )
 
@@ -144,7 +145,7 @@ func (m *Mover) explain(now time.Time, c *balance.Cluster, progress *Progress) {
 			progress.wait("the move of %s is stalled: its log directory on broker %d is offline", p.TopicPartition, needed[i])
 			f.improved = now
 		} else if slow := now.Sub(f.improved) >= stallTime; slow && f.log == nil && len(p.Adding) == 0 {
-			progress.wait("the removal of replicas of %s has not finished; barnabas why --topic %s gives the reason", p.TopicPartition, p.Topic)
+			progress.wait("the removal of replicas of %s has not finished; barnabas why --topic %s gives the reason", p.TopicPartition, problem.Quote(p.Topic))
 		} else if slow {
 			progress.wait("the move of %s is not catching up; its brokers may be overloaded, or need a throttle above the rate at which their moving partitions are written", p.TopicPartition)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/sys/vfs"
@@ -98,5 +99,6 @@ func (in *inspection) restoreIDCommand(ctx context.Context, name string, id wire
 		return "", err
 	}
 	restored := znode.Topic{ID: id, Partitions: topic.Partitions}
-	return fmt.Sprintf("barnabas zookeeper-shell %s set -v %d %s '%s'", in.Config.ZooKeeper(), stat.Version, path, restored.Encode()), nil
+	return fmt.Sprintf("barnabas zookeeper-shell %s set -v %d %s %s",
+		problem.Quote(in.Config.ZooKeeper().String()), stat.Version, problem.Quote(path), problem.Quote(string(restored.Encode()))), nil
 }

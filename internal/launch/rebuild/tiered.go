@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tier"
 	"barnabas/internal/zk/znode"
 )
@@ -142,7 +143,7 @@ func (p *Plan) findGeneration(ctx context.Context, store bucket.Store, t *Topic)
 	}
 	if last := slices.Max(partitions); int(last) >= len(t.Partitions) {
 		p.warn("the remote store has partition %d of %s, which no node has. Add it with barnabas topics alter %s --partitions %d --bootstrap-server HOST:PORT",
-			last, t.Name, t.Name, last+1)
+			last, t.Name, problem.Quote(t.Name), last+1)
 	}
 	t.Tiered = &znode.TieredTopic{Name: t.Name, Generation: latest, Catalogs: partitions, Ended: []int32{noGeneration}}
 	t.Configs["remote.storage.enable"] = "true"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/prose"
 )
 
@@ -44,7 +45,7 @@ func (r Reason) name(partitions []int32) string {
 // describeCause puts into words what some partitions have in common.
 func describeCause(cause Cause, movements []movement, owners map[string]workload, elapsed time.Duration) string {
 	if cause == Unavailable {
-		return fmt.Sprintf(`the offsets are unavailable. "barnabas why %s" has the reason.`, movements[0].after.Topic)
+		return fmt.Sprintf(`the offsets are unavailable. "barnabas why %s" has the reason.`, problem.Quote(movements[0].after.Topic))
 	}
 	var lag, deleted, held int64
 	for _, m := range movements {

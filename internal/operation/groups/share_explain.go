@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/adminreq"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -94,9 +95,9 @@ func explainReplays(ctx context.Context, k *kgo.Client, r Report, share ShareRep
 	settings := shareSettings(ctx, k, queue, share.Described.AuthorizedOperations)
 	switch _, toReplay := countLetters(ctx, k, queue, settings); {
 	case toReplay > 0:
-		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("The queue has %s to replay. "+replayRemedy, prose.Count(toReplay, "dead letter"), queue)})
+		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("The queue has %s to replay. "+replayRemedy, prose.Count(toReplay, "dead letter"), problem.Quote(queue))})
 	case toReplay == Unknown && e.Backlog != 0:
-		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("Dead letters may wait for a replay. "+replayRemedy, queue)})
+		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("Dead letters may wait for a replay. "+replayRemedy, problem.Quote(queue))})
 	}
 
 	e.LagSeconds = LagSeconds(ctx, k, "", r.Partitions())
@@ -156,7 +157,7 @@ func deliveryReasons(group string, a adminreq.ShareActivity, toReplay, backlog i
 			prose.Count(a.PendingLetters, "record"))
 	}
 	if toReplay > 0 {
-		add(DeadLetters, "The dead-letter topic has %s to replay. "+replayRemedy, prose.Count(toReplay, "record"), group)
+		add(DeadLetters, "The dead-letter topic has %s to replay. "+replayRemedy, prose.Count(toReplay, "record"), problem.Quote(group))
 	}
 	return reasons
 }

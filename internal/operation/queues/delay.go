@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -100,7 +101,7 @@ func (s *Setup) delayRisks() (risks []string) {
 	}
 	if kind := s.topic.Text(timestampTypeKey); kind != logAppendTime {
 		risks = append(risks, fmt.Sprintf("topic %s keeps %s=%s, so the delay counts from the time that a producer claims, and a job can run early. "+
-			`To change that, run "barnabas configs set %[1]s %[2]s=%[4]s --bootstrap-server HOST:PORT".`, s.request.Topic, timestampTypeKey, kind, logAppendTime))
+			`To change that, run "barnabas configs set %[1]s %[2]s=%[4]s --bootstrap-server HOST:PORT".`, problem.Quote(s.request.Topic), timestampTypeKey, kind, logAppendTime))
 	}
 	return risks
 }

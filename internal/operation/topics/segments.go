@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/configs"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -98,7 +99,7 @@ func (d SegmentDefaults) Warning(topic string, change ConfigChange) string {
 	}
 
 	fact := fmt.Sprintf("retention.bytes of %s (%d) is below its segment.bytes (%d).", topic, t.RetentionBytes, t.SegmentBytes)
-	remedy := fmt.Sprintf("barnabas configs set %s segment.bytes=%dMiB --bootstrap-server HOST:PORT", topic, fitting>>20)
+	remedy := fmt.Sprintf("barnabas configs set %s segment.bytes=%dMiB --bootstrap-server HOST:PORT", problem.Quote(topic), fitting>>20)
 
 	// The remedy would turn the roll off for this topic, and with it the waits for transactions and the backup.
 	choosesSegments := overrides["segment.bytes"] != "" || overrides["segment.ms"] != ""

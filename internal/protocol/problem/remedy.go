@@ -29,14 +29,14 @@ type Connection struct {
 // Options returns the options of the connection as part of a line for a POSIX shell.
 func (c Connection) Options() string {
 	if c.Profile != "" {
-		return "--profile " + shellQuote(c.Profile)
+		return "--profile " + Quote(c.Profile)
 	}
 	var options []string
 	if c.BootstrapServer != "" {
-		options = append(options, "--bootstrap-server "+shellQuote(c.BootstrapServer))
+		options = append(options, "--bootstrap-server "+Quote(c.BootstrapServer))
 	}
 	if c.CommandConfig != "" {
-		options = append(options, "--command-config "+shellQuote(c.CommandConfig))
+		options = append(options, "--command-config "+Quote(c.CommandConfig))
 	}
 	return strings.Join(options, " ")
 }
@@ -56,7 +56,7 @@ func (r Remedy) CommandLine(c Connection) string {
 	}
 	words := slices.Concat([]string{"barnabas"}, r.Command)
 	for i, word := range words {
-		words[i] = shellQuote(word)
+		words[i] = Quote(word)
 	}
 	if options := c.Options(); options != "" && !r.Offline {
 		words = append(words, options)
@@ -66,9 +66,10 @@ func (r Remedy) CommandLine(c Connection) string {
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// shellQuote matters because clients choose the names of groups and transactions, and an
-// operator pastes the line into a shell.
-func shellQuote(word string) string {
+// Quote returns a text as one word for a POSIX shell. Every computed word of a printed command needs it,
+// and internal/lint checks that. Clients choose the names of groups and transactions, and an operator
+// pastes the line into a shell.
+func Quote(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/schema"
 	"barnabas/internal/security/acl"
 )
@@ -77,7 +78,7 @@ func (c *Catalog) checkNotCopying() error {
 		return nil
 	}
 	return Errorf(NotPermitted, "The registry takes no new schemas while it is a copy of %s, which may give out the "+
-		"same ids. Register them there, or end the copy with barnabas schemas copy --from %[1]s --cutover --bootstrap-server HOST:PORT", c.copySource)
+		"same ids. Register them there, or end the copy with barnabas schemas copy --from %[1]s --cutover --bootstrap-server HOST:PORT", problem.Quote(c.copySource))
 }
 
 // Copy makes this registry agree with a part of another. Schemas are stored as they are, even if

@@ -186,7 +186,7 @@ func problemOf(b Batch) problem.Problem {
 		cause += "; their timestamps may be in seconds instead of milliseconds"
 	}
 
-	keep := fmt.Sprintf("barnabas configs alter --topic %s --add-config retention.ms=-1 --bootstrap-server HOST:PORT", b.Topic)
+	keep := fmt.Sprintf("barnabas configs alter --topic %s --add-config retention.ms=-1 --bootstrap-server HOST:PORT", problem.Quote(b.Topic))
 	return expiredOnArrival.New(problem.Topic(b.Topic), cause, problem.Remedy{
 		Text: "If the old timestamps are intended, " + keep + " keeps the records for good, and ends this warning and the topic's deletion by time. " +
 			"Otherwise correct the producer, or give new records the broker's time with this command. " +

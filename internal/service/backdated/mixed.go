@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/prose"
 )
@@ -166,5 +167,5 @@ func (m *MixedSegments) Why(log Log, topicID wire.UUID) []string {
 	return []string{fmt.Sprintf("Partition %d: client %q at %s wrote records without timestamps to a segment whose largest timestamp was %s old. "+
 		"Retention deletes them with that older record, before their own retention.ms has passed. To give new records the broker's time: "+
 		"barnabas configs alter --topic %s --add-config message.timestamp.type=LogAppendTime --bootstrap-server HOST:PORT",
-		log.Partition().Partition, early.ClientID, early.Host, prose.Duration(lost), early.Topic)}
+		log.Partition().Partition, early.ClientID, early.Host, prose.Duration(lost), problem.Quote(early.Topic))}
 }

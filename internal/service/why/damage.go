@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -24,7 +25,7 @@ func (e *Explainer) whyDamage(p *replica.Partition) (reasons []string) {
 		if d.Missing {
 			state = "missing"
 		}
-		command := fmt.Sprintf("barnabas accept-loss --bootstrap-server HOST:PORT --topic %s --partition %d --offsets %d-%d", p.Topic, p.Index, d.First, d.End-1)
+		command := fmt.Sprintf("barnabas accept-loss --bootstrap-server HOST:PORT --topic %s --partition %d --offsets %d-%d", problem.Quote(p.Topic), p.Index, d.First, d.End-1)
 		if errors.Is(failure, storage.ErrOutcomeLost) {
 			remedy = fmt.Sprintf("Nothing has been dropped: %v. Abort them, or use commit in place of abort: %s --transactions abort", failure, command)
 		} else if failure != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/service/backdated"
@@ -114,7 +115,7 @@ func (e *Explainer) whyReplicas(p *replica.Partition) (reasons []string) {
 		return []string{fmt.Sprintf("Partition %d: broker %d has lost records and declines to lead. Start the other replicas. "+
 			"If the partition then stays offline, as it does beside Kafka brokers, elect one of them at the risk of losing records: "+
 			"barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --topic %s --partition %d",
-			p.Index, e.o.BrokerID, p.Topic, p.Index)}
+			p.Index, e.o.BrokerID, problem.Quote(p.Topic), p.Index)}
 	}
 	if p.View().Role == replica.Offline {
 		return []string{fmt.Sprintf("Partition %d: the replica on broker %d is offline, its log directory has failed.", p.Index, e.o.BrokerID)}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"barnabas/internal/java/properties"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/security"
 )
 
@@ -147,7 +148,7 @@ func uiProperties() string {
 func nodeClientProperties(n node) string {
 	var t text
 	t.section("Connects as the node, which may do everything. It is for a lost admin password:",
-		fmt.Sprintf("  barnabas users set-password %s --bootstrap-server %s --command-config %s", adminUser, n.at(internalPort), nodeClientFile))
+		fmt.Sprintf("  barnabas users set-password %s --bootstrap-server %s --command-config %s", adminUser, problem.Quote(n.at(internalPort)), nodeClientFile))
 	t.set("bootstrap.servers", n.at(internalPort))
 	t.set("security.protocol", "SSL")
 	t.set("ssl.keystore.type", "PEM")

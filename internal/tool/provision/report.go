@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"barnabas/internal/protocol/problem"
 )
 
 const lostDirectoryPage = "docs/operate/security/certificates.md#if-the-directory-of-init-is-lost"
@@ -33,14 +34,6 @@ func (p *plan) summary() summary {
 		ByHand:           append([]string{}, p.byHand...),
 		Notes:            notes,
 	}
-}
-
-// quote makes a path one word of a shell command.
-func quote(word string) string {
-	if regexp.MustCompile(`^[\w./:,=@+-]+$`).MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // report prints what was written, and what the operator does next.
@@ -103,13 +96,13 @@ with %s:
   4. After another 10 seconds, replace node-ca.pem and ca.pem with the new files. Then this succeeds:
      barnabas init --out %s --check
   5. If someone else may have the lost directory, restart the nodes one at a time, to close its connections.
-`, lostDirectoryPage, quote(p.out))
+`, lostDirectoryPage, problem.Quote(p.out))
 }
 
 // connection returns the options with which a command acts as the admin. It names every voter, because
 // "users create" passes the list on to an application, which must be able to start while a node is down.
 func (p *plan) connection() string {
-	return fmt.Sprintf("--bootstrap-server %s --command-config %s", quote(p.after.bootstrapServers()), quote(p.dir.join(adminFile)))
+	return fmt.Sprintf("--bootstrap-server %s --command-config %s", problem.Quote(p.after.bootstrapServers()), problem.Quote(p.dir.join(adminFile)))
 }
 
 func (p *plan) reportCreation(w io.Writer) {
@@ -126,7 +119,7 @@ func (p *plan) reportCreation(w io.Writer) {
 	fmt.Fprintf(w, "  barnabas topics create orders %s\n", p.connection())
 	fmt.Fprintf(w, "  barnabas users create app --produce orders --consume orders --group app --out app %s\n", p.connection())
 	fmt.Fprintf(w, "To shorten those options to --profile NAME:\n")
-	fmt.Fprintf(w, "  barnabas profile save NAME --command-config %s\n", quote(p.dir.join(adminFile)))
+	fmt.Fprintf(w, "  barnabas profile save NAME --command-config %s\n", problem.Quote(p.dir.join(adminFile)))
 
 	fmt.Fprintf(w, "\nThe schema registry is at https://%s and the web UI at https://%s.\n", first.at(registryPort), first.at(uiPort))
 	fmt.Fprintf(w, "Log in there as %s, with the password in %s.\n", adminUser, p.dir.join(adminFile))
@@ -154,12 +147,12 @@ func (p *plan) reportStart(w io.Writer, nodes []node) {
 	if nodes[0].isLoopback() {
 		fmt.Fprintf(w, "\nStart each node in a terminal of its own:\n")
 		for _, n := range nodes {
-			fmt.Fprintf(w, "  (cd %s && barnabas start %s)\n", quote(p.dir.join(n.directory())), serverFile)
+			fmt.Fprintf(w, "  (cd %s && barnabas start %s)\n", problem.Quote(p.dir.join(n.directory())), serverFile)
 		}
 	} else {
 		fmt.Fprintf(w, "\nCopy each node's directory to its machine:\n")
 		for _, n := range nodes {
-			fmt.Fprintf(w, "  scp -rp %s %s\n", quote(p.dir.join(n.directory())), remote(n, ""))
+			fmt.Fprintf(w, "  scp -rp %s %s\n", problem.Quote(p.dir.join(n.directory())), remote(n, ""))
 		}
 		fmt.Fprintf(w, "In that directory, start the node:\n  barnabas start %s\n", serverFile)
 	}
@@ -181,7 +174,7 @@ func installData(files ...string) string {
 // remote returns a target of scp on a node's machine.
 func remote(n node, path string) string {
 	if strings.Contains(n.Host, ":") {
-		return quote("[" + n.Host + "]:" + path)
+		return problem.Quote("[" + n.Host + "]:" + path)
 	}
 	return n.Host + ":" + path
 }
@@ -190,7 +183,7 @@ func remote(n node, path string) string {
 func (p *plan) changedFiles(n node, pattern string) (paths []string) {
 	for _, name := range p.dir.changed {
 		if matches, _ := filepath.Match(filepath.Join(n.directory(), pattern), name); matches {
-			paths = append(paths, quote(p.dir.join(name)))
+			paths = append(paths, problem.Quote(p.dir.join(name)))
 		}
 	}
 	return paths
@@ -229,7 +222,7 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 	addsListener := p.after.hasExternal() && !p.before.hasExternal()
 	newCertificates := p.reportCopies(w, staying, "*.pem", "The nodes load new certificates within seconds, without a restart.", installData("*.pem"))
 	if newCertificates && !addsListener {
-		fmt.Fprintf(w, "To check that they have loaded them:\n  barnabas init --out %s --check\n", quote(p.out))
+		fmt.Fprintf(w, "To check that they have loaded them:\n  barnabas init --out %s --check\n", problem.Quote(p.out))
 	}
 
 	change := "The other nodes have a new list of voters."
@@ -243,7 +236,7 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 	}
 	p.reportCopies(w, staying, serverFile, change, installProperties)
 	if addsListener {
-		fmt.Fprintf(w, "After the last restart, check the nodes:\n  barnabas init --out %s --check\n", quote(p.out))
+		fmt.Fprintf(w, "After the last restart, check the nodes:\n  barnabas init --out %s --check\n", problem.Quote(p.out))
 	}
 
 	p.reportPromotions(w)
@@ -284,7 +277,9 @@ func (p *plan) dropsNodeCA() bool {
 // reissue and drop. After --renew it also prints when each CA expires, because the renewed
 // certificates expire with it.
 func (p *plan) reportAuthorities(w io.Writer) {
-	next := func(step string) { fmt.Fprintf(w, "  barnabas init --out %s --rotate-ca %s\n", quote(p.out), step) }
+	next := func(step string) {
+		fmt.Fprintf(w, "  barnabas init --out %s --rotate-ca %s\n", problem.Quote(p.out), step)
+	}
 	nodes := p.after.NodeCA
 	clients := p.after.ClientCA
 	if p.abandonsCA() {

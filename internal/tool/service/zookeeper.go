@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/security/zkauth"
 	"barnabas/internal/tool/cli"
 )
@@ -115,7 +116,7 @@ func checkZooKeeper(props map[string]string) error {
 	if dir := props["dataLogDir"]; dir != "" && filepath.Clean(dir) != filepath.Clean(props["dataDir"]) {
 		// Starting from the snapshots alone would lose the latest transactions.
 		if logs, err := os.ReadDir(filepath.Join(dir, "version-2")); len(logs) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
-			reject("dataLogDir holds transaction logs, but the embedded ZooKeeper reads only dataDir; run \"barnabas zookeeper import --from %s --from-logs %s --dir NEW\", set dataDir=NEW and remove dataLogDir", props["dataDir"], dir)
+			reject("dataLogDir holds transaction logs, but the embedded ZooKeeper reads only dataDir; run \"barnabas zookeeper import --from %s --from-logs %s --dir NEW\", set dataDir=NEW and remove dataLogDir", problem.Quote(props["dataDir"]), problem.Quote(dir))
 		}
 	}
 	return errors.Join(problems...)

@@ -10,6 +10,15 @@ export const setConnection = (options) => {
 };
 
 /**
+ * Makes a text one word for a shell.
+ * @type {(text: unknown) => string}
+ */
+export const shellWord = (text) => {
+  const word = String(text);
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.split("'").join("'\\''")}'`;
+};
+
+/**
  * Shows a complete line for a shell.
  * @type {(line: string) => Tag}
  */

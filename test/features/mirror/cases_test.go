@@ -174,7 +174,7 @@ func aRecreatedTopicStops(name string, from, to fixture.User) {
 	writeBatches(from, name, "w x", "y z")
 	fixture.Check(from.T(), trim(from, name, 1))
 	to.Await("mirror status --name "+name, name+" stopped", "created again", "failover", "--truncate",
-		"--topics '"+name+"'", to.Seeds()[0])
+		"--topics "+name, to.Seeds()[0])
 	to.Await("why "+name, "read-only", "link "+name, "created again")
 	awaitValues(to, name, "a b")
 	to.Succeeds("mirror resume --truncate --name "+name, "set-aside.")

@@ -1,6 +1,6 @@
 // The cluster's ACLs.
 import { post } from "../api.js";
-import { onCluster } from "../commands.js";
+import { onCluster, shellWord } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { words } from "../format.js";
@@ -91,7 +91,7 @@ const text = (topic = "TOPIC") => ({
   noun: "ACL",
   hint: [
     "To let a user produce:",
-    onCluster(`barnabas acls add --allow-principal User:NAME --producer --topic=${topic}`),
+    onCluster(`barnabas acls add --allow-principal User:NAME --producer --topic=${shellWord(topic)}`),
   ],
 });
 

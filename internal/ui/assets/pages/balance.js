@@ -1,6 +1,6 @@
 // Skew between brokers, the progress of moves, and the actions that start them.
 import { get, post } from "../api.js";
-import { onCluster } from "../commands.js";
+import { onCluster, shellWord } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { bytes, count, duration, plural } from "../format.js";
 import { deniedOnCluster, guard } from "../rights.js";
@@ -91,7 +91,7 @@ const decommission = (view, brokers) =>
       ),
       muted([
         "The broker is cordoned and drained. This does the same, and says when it is safe to turn off:",
-        onCluster(`barnabas decommission ${field("broker") || brokers[0]?.id} --execute`),
+        onCluster(`barnabas decommission ${shellWord(field("broker") || brokers[0]?.id)} --execute`),
       ]),
     ],
     submit: (field) =>

@@ -1,6 +1,6 @@
 // Browsing, searching and tailing a topic's records.
 import { downloadValue, problemOf } from "../api.js";
-import { onCluster } from "../commands.js";
+import { onCluster, shellWord } from "../commands.js";
 import { toast } from "../dialog.js";
 import { h, withFields, withValue } from "../dom.js";
 import { bytes, count, plural, time } from "../format.js";
@@ -215,7 +215,10 @@ const noRecords = (view, topic, conditions) => {
   if (topic.records === 0)
     return empty(
       "This topic is empty",
-      !topic.internal && ["To produce each line that you type:", onCluster(`barnabas produce --topic=${topic.name}`)],
+      !topic.internal && [
+        "To produce each line that you type:",
+        onCluster(`barnabas produce --topic=${shellWord(topic.name)}`),
+      ],
     );
   if (conditions)
     return empty("No records found", "None meets the conditions. To compare a binary key, choose its format.");
