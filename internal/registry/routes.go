@@ -231,7 +231,7 @@ func deleteMode(q *catalog.Request, c *call) (any, error) {
 }
 
 func listContexts(q *catalog.Request, c *call) (any, error) {
-	contexts, err := q.Contexts(c.query.Get("contextPrefix"))
+	contexts, err := q.Contexts(c.query.Get("contextPrefix"), c.deleted())
 	return page(c, contexts), err
 }
 

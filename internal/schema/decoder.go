@@ -126,7 +126,10 @@ func (d *Decoder) decode(ctx context.Context, subject string, data, idHeader []b
 
 	if r.Schema != nil {
 		r.Format = r.Schema.format.Title()
-		r.Doubt = r.Schema.doubt
+		r.Doubt = r.Schema.doubt.reason
+		if r.Schema.doubt.isGuess { // the payload may well decode, to other fields and values than were written
+			r.Err, r.Doubt, r.Omitted = errors.New(r.Doubt), "", ""
+		}
 	} else if r.Err != nil && isDocument(payload) {
 		r.Text, r.Format, r.Err = payload, "JSON", nil
 	}

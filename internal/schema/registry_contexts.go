@@ -44,23 +44,29 @@ func addressContext(client *sr.Client) string {
 	return ""
 }
 
-// doubt returns why a record may have been written with another schema than the one found for its id, or "".
-func (r *Registry) doubt(ctx context.Context, key schemaKey, found sr.Schema) string {
+// idDoubt is why a record may have been written with another schema than the one found for its id.
+type idDoubt struct {
+	reason string // "" if there is no doubt
+	// isGuess is set if nothing ties that schema to the record's topic, and another context has or had the id too.
+	isGuess bool
+}
+
+func (r *Registry) doubt(ctx context.Context, key schemaKey, found sr.Schema) idDoubt {
 	if key.subject == "" || addressContext(r.client) != "" {
-		return ""
+		return idDoubt{}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	reason, err := idOrigin{r.client, key, found}.doubt(sr.WithParams(ctx, sr.ShowDeleted))
+	doubt, err := idOrigin{r.client, key, found}.doubt(sr.WithParams(ctx, sr.ShowDeleted))
 
 	switch {
 	case err != nil:
-		return fmt.Sprintf("the context of schema %d could not be confirmed: %v", key.id, explain(err))
-	case reason != "":
-		return reason + ". To choose a context, end " + URLProperty + " in /contexts/.NAME, or in /contexts/:.: for the default one"
+		doubt.reason = fmt.Sprintf("the context of schema %d could not be confirmed: %v", key.id, explain(err))
+	case doubt.reason != "":
+		doubt.reason += ". To choose a context, end " + URLProperty + " in /contexts/.NAME, or in /contexts/:.: for the default one"
 	}
-	return ""
+	return doubt
 }
 
 // idOrigin asks a registry where an id may come from.
@@ -85,32 +91,37 @@ func (o idOrigin) holders(ctx context.Context, hint string) (subjects []string, 
 	return subjects, err
 }
 
-func (o idOrigin) doubt(ctx context.Context) (string, error) {
+func (o idOrigin) doubt(ctx context.Context) (idDoubt, error) {
 	holders, err := o.holders(ctx, o.subject)
 	if len(holders) == 0 {
-		return "", unlessRejected(err)
+		return idDoubt{}, unlessRejected(err)
 	}
 	chosen, _ := splitSubject(holders[0])
 	held := slices.Contains(holders, chosen+o.subject)
 
-	contexts, err := o.contexts(ctx, held && chosen == "")
+	// With one context an id has one meaning, so dead letters and copied records raise no doubt.
+	contexts, err := o.contexts(ctx)
+	if err != nil || len(contexts) == 1 {
+		return idDoubt{}, unlessRejected(err)
+	}
+	others := slices.DeleteFunc(contexts, func(prefix string) bool { return prefix == chosen })
+	rival, err := o.rivalAmong(ctx, others, held)
 	if err != nil {
-		return "", unlessRejected(err)
+		return idDoubt{}, err
 	}
 
 	// A subject that is named after a record may serve any topic, unlike another topic's.
-	// With one context an id has one meaning, so dead letters and copied records raise no doubt.
 	isShared := func(s string) bool { return !strings.HasSuffix(s, "-key") && !strings.HasSuffix(s, "-value") }
-	if len(contexts) > 1 && !held && !slices.ContainsFunc(holders, isShared) {
-		return fmt.Sprintf("schema %d belongs to %s, and not to %s", o.id, holders[0], o.subject), nil
+	foreign := fmt.Sprintf("schema %d belongs to %s, and not to %s", o.id, holders[0], o.subject)
+	switch isForeign := !held && !slices.ContainsFunc(holders, isShared); {
+	case isForeign && rival != "":
+		return idDoubt{reason: foreign + ", and " + rival, isGuess: true}, nil
+	case isForeign:
+		return idDoubt{reason: foreign}, nil
+	case rival != "":
+		return idDoubt{reason: fmt.Sprintf("schema %d is taken from %s, but %s", o.id, contextName(chosen), rival)}, nil
 	}
-
-	others := slices.DeleteFunc(contexts, func(prefix string) bool { return prefix == chosen })
-	rival, err := o.rivalAmong(ctx, others, held)
-	if rival == "" || err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("schema %d is taken from %s, but %s", o.id, contextName(chosen), rival), nil
+	return idDoubt{}, nil
 }
 
 // rivalAmong prefers a context that has the id to one that may once have had it.
@@ -135,18 +146,8 @@ func contextName(prefix string) string {
 	return "the context " + strings.Trim(prefix, ":")
 }
 
-// contexts returns the prefixes of all contexts, or of those that have the subject.
-func (o idOrigin) contexts(ctx context.Context, withSubject bool) (prefixes []string, err error) {
-	if withSubject {
-		subjects, err := o.client.Subjects(sr.WithParams(ctx, sr.SubjectPrefix(":*:"+o.subject)))
-		for _, subject := range subjects {
-			if prefix, name := splitSubject(subject); name == o.subject {
-				prefixes = append(prefixes, prefix)
-			}
-		}
-		return prefixes, err
-	}
-
+// contexts returns the prefixes of all contexts. Barnabas's registry includes the deleted ones.
+func (o idOrigin) contexts(ctx context.Context) (prefixes []string, err error) {
 	var names []string
 	err = o.client.Do(ctx, http.MethodGet, "/contexts", nil, &names)
 	for _, name := range names {

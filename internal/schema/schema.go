@@ -18,8 +18,8 @@ type Schema struct {
 	index []int      // of the Protobuf message to use where a payload names none
 	path  ImportPath // from which Load has read it
 
-	lengthPrefix bool   // see WithLengthPrefix
-	doubt        string // see Decoded.Doubt
+	lengthPrefix bool    // see WithLengthPrefix
+	doubt        idDoubt // see Decoded.Doubt
 }
 
 func newSchema(p *Parsed, id int) *Schema {

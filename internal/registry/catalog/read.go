@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -43,9 +44,13 @@ func (q *Request) Schemas(prefixes []string, f Filter, latestOnly bool) []Schema
 	return found
 }
 
-// Contexts returns the contexts that begin with prefix, in order.
-func (q *Request) Contexts(prefix string) ([]string, error) {
+// Contexts returns the contexts that begin with prefix, in order. WithDeleted adds those that
+// are gone, and whose ids records may still have.
+func (q *Request) Contexts(prefix string, f Filter) ([]string, error) {
 	all := union([]string{defaultContext}, q.sortedContexts())
+	if f == WithDeleted {
+		all = union(all, slices.Sorted(maps.Keys(q.highest)))
+	}
 	return slices.DeleteFunc(all, func(c string) bool { return !strings.HasPrefix(c, prefix) }), q.authorize(acl.Describe, "")
 }
 

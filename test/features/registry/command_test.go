@@ -116,7 +116,11 @@ func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
 		{"", "/contexts/:.:", "age", ""},
 		{purge("t-value") + purge(":.prod:t-value") + purge(":.same:t-value"), "", "size", ".prod it may have been permanently deleted"},
 		{purge(":.dev:t-value"), "", "age", ".dev it may have been permanently deleted"},
-		{add("people-value", "age") + purge("shop.Person"), "", "age", "belongs to people-value, and not to t-value"},
+		{add("people-value", "age") + purge("shop.Person"), "", "", "belongs to people-value, and not to t-value"},
+		{"DELETE /contexts/.dev => nothing\nDELETE /contexts/.prod => nothing\nDELETE /contexts/.same => nothing\n", "", "", ".dev it may have been permanently deleted"},
+		{"", "/contexts/:.:", "age", ""},
+		{add("t-value", "age"), "", "age", ".dev it may have been permanently deleted"},
+		{purge("t-value"), "", "", "belongs to people-value"},
 		{add(":.x:t-value", "cents") + add(":.y:t-value", "size"), "", "cents", "the context .y has that id too"},
 	} {
 		a.run(step.change)
@@ -124,14 +128,18 @@ func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
 		out, problems, err := real.Try(t, patience, exec.Command(real.Binary(t), args...))
 		must(t, err)
 
-		if want := `{"` + step.field + `":21}` + "\n"; out != want {
+		want := `{"` + step.field + `":21}` + "\n"
+		if step.field == "" {
+			want = "\x00\x00\x00\x00\x01\x2a\n" // as stored
+		}
+		if out != want {
 			t.Errorf("%+v: printed %q, want %q", step, out, want)
 		}
 		if strings.Contains(problems, "Warning") != (step.warning != "") || !strings.Contains(problems, step.warning) {
 			t.Errorf("%+v: standard error = %q, want the warning %q", step, problems, step.warning)
 		}
 
-		_, problems, err = real.Try(t, patience, exec.Command(real.Binary(t), append(args, "--where", step.field+"=99")...))
+		_, problems, err = real.Try(t, patience, exec.Command(real.Binary(t), append(args, "--where", "age=99")...))
 		must(t, err)
 		if strings.Contains(problems, "Matches may be missing") != (step.warning != "") {
 			t.Errorf("%+v: standard error of a search = %q, want the warning %q", step, problems, step.warning)
