@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"barnabas/internal/config"
@@ -14,23 +15,24 @@ import (
 	table "barnabas/internal/service/clients"
 	"barnabas/internal/tool/cli"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // whyMisfits names the clients whose records have lately failed, waited for or skipped a topic's schema validation,
-// since librdkafka does not show the broker's reason. For another topic, or a user who may not read its configs,
-// it returns nothing.
-func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []string) {
-	if !validatesSchemas(ctx, k, topic) {
-		return nil
+// since librdkafka does not show the broker's reason. For another topic it returns nothing.
+// unchecked is why it is unknown whether the topic validates.
+func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []string, unchecked error) {
+	if validates, err := validatesSchemas(ctx, k, topic); !validates {
+		return nil, err
 	}
 
 	listing, err := clients.List(ctx, k, table.Selection{Failing: true}, cli.WhyTimeout)
 	if errors.Is(err, clients.ErrDenied) {
-		return []string{"The topic validates schemas. " + cli.ErrorText(err)}
+		return []string{"The topic validates schemas. " + cli.ErrorText(err)}, nil
 	} else if err != nil {
-		return []string{"The clients that fail the topic's schema validation could not be listed: " + cli.ErrorText(err)}
+		return []string{"The clients that fail the topic's schema validation could not be listed: " + cli.ErrorText(err)}, nil
 	}
 
 	// People change to reject once nobody is named, so what may be missing is said too. It comes last,
@@ -53,7 +55,7 @@ func whyMisfits(ctx context.Context, k *kgo.Client, topic string) (sentences []s
 			doubts = append(doubts, fmt.Sprintf(format, client.Name(), table.MaxFailures))
 		}
 	}
-	return append(sentences, doubts...)
+	return append(sentences, doubts...), nil
 }
 
 func isOfValidation(f table.Failure) bool {
@@ -67,8 +69,7 @@ func mayHaveLostFailures(client clients.Client) bool {
 }
 
 // validatesSchemas does not ask for configs that are hidden from the user, because the broker would log that denial.
-// It reports no error: configs cannot be read without ZooKeeper, and most topics have nothing to do with validation.
-func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) bool {
+func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
 	defer cancel()
 
@@ -76,19 +77,24 @@ func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) bool {
 		return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
 	})
 	if err != nil {
-		return false
+		return false, err
 	}
 
-	// Brokers that report no rights run Kafka, which does not validate.
-	showsConfigs := func(t kmsg.MetadataResponseTopic) bool {
-		return t.ErrorCode == 0 && acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
-	}
-	if !slices.ContainsFunc(response.(*kmsg.MetadataResponse).Topics, showsConfigs) {
-		return false
+	for _, t := range response.(*kmsg.MetadataResponse).Topics {
+		switch {
+		case t.ErrorCode == kerr.UnknownTopicOrPartition.Code:
+			return false, nil
+		case t.ErrorCode != 0:
+			return false, kerr.ErrorForCode(t.ErrorCode)
+		case t.AuthorizedOperations == math.MinInt32: // brokers that report no rights run Kafka, which does not validate
+			return false, nil
+		case !acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs):
+			return false, errors.New("that needs DescribeConfigs on the topic")
+		}
 	}
 
-	entries, _ := configs.Describe(ctx, broker, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
-	return slices.ContainsFunc(entries, turnsValidationOn)
+	entries, err := configs.Describe(ctx, broker, configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic})
+	return slices.ContainsFunc(entries, turnsValidationOn), err
 }
 
 func turnsValidationOn(entry kmsg.DescribeConfigsResponseResourceConfig) bool {
