@@ -3,6 +3,8 @@ package config
 import (
 	"regexp"
 	"strings"
+
+	"barnabas/internal/protocol/topicname"
 )
 
 const visibleTopicsKey = "log.flush.visible.topics"
@@ -15,12 +17,19 @@ func (b *Broker) FlushVisibleTopics() *regexp.Regexp { return b.visibleTopics }
 func (b *Broker) BackupExcludedTopics() *regexp.Regexp { return b.unsavedTopics }
 
 func (b *Broker) deriveTopicPatterns(p *problems) {
-	b.visibleTopics = b.topicPattern(p, visibleTopicsKey)
-	b.unsavedTopics = b.topicPattern(p, "backup.exclude.topics")
+	b.visibleTopics = topicPattern(p, visibleTopicsKey, splitPatterns(b.String(visibleTopicsKey)))
+
+	// As a pattern, orders.v1 would also leave orders-v1 without a backup.
+	excluded := splitPatterns(b.String("backup.exclude.topics"))
+	for i, pattern := range excluded {
+		if topicname.IsLegal(pattern) {
+			excluded[i] = regexp.QuoteMeta(pattern)
+		}
+	}
+	b.unsavedTopics = topicPattern(p, "backup.exclude.topics", excluded)
 }
 
-func (b *Broker) topicPattern(p *problems, key string) *regexp.Regexp {
-	patterns := splitPatterns(b.String(key))
+func topicPattern(p *problems, key string, patterns []string) *regexp.Regexp {
 	if len(patterns) == 0 {
 		return nil
 	}

@@ -24,6 +24,7 @@ type flow struct {
 const (
 	misreadProperties = "testdata/misread.go"
 	misreadOptions    = "testdata/misread_options.go"
+	unquotedCommands  = "testdata/unquoted.go"
 )
 
 // sharedFlow is loaded once, because that takes most of the package's time. Its tests are not parallel.
@@ -36,6 +37,7 @@ func loadFlow(t *testing.T) *flow {
 		p := loadProgram(t)
 		p.add(t, listedPackage{ImportPath: "misread", GoFiles: []string{misreadProperties}})
 		p.add(t, listedPackage{ImportPath: module + "/internal/tool/misread", GoFiles: []string{misreadOptions}})
+		p.add(t, listedPackage{ImportPath: "unquoted", GoFiles: []string{unquotedCommands}})
 		sharedFlow = newFlow(p)
 	}
 	return sharedFlow

@@ -49,6 +49,9 @@ func TestOnlyReadingCreatingAndProducingDefaultToLocalhost(t *testing.T) {
 		"consumer-groups --describe --group g": cli.DefaultServer,
 
 		"topics delete t --dry-run":                      cli.DefaultServer,
+		"schemas set-compatibility --level NONE":         "",
+		"schemas accept-loss":                            "",
+		"topics delete-key t k":                          "",
 		"topics alter t -c k=v":                          "",
 		"groups describe g":                              cli.DefaultServer,
 		"groups delete g":                                "",

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,6 +81,11 @@ func TestATopicsClientsAreListedOnlyForThoseWhoMayDescribeIt(t *testing.T) {
 	billing.Fails("clients --unused-topics 1s", "needs Describe and DescribeConfigs")
 	c.Run("acls --add --allow-principal User:billing --cluster --operation Describe --operation DescribeConfigs")
 	billing.Await("clients --topic orders", "shop")
+	c.Run("acls --add --allow-principal User:billing --topic payslips --operation Describe")
+	c.CreateTopic("payslips", 1)
+	billing.Await("why --topic payslips", "Could not check whether the topic validates schemas", "DescribeConfigs")
+	fixture.Lacks(t, c.Succeeds("why --topic payslips"), "Could not check")
+	c.Run("topics delete payslips")
 	for _, topic := range []string{"salaries", "absent"} {
 		fixture.Lacks(t, billing.Fails("clients --topic "+topic, "needs Describe on it"), "payroll")
 	}
@@ -87,10 +94,14 @@ func TestATopicsClientsAreListedOnlyForThoseWhoMayDescribeIt(t *testing.T) {
 	awaitVerdicts(c.User, "1s", "orders unused", "salaries unused")
 	awaitVerdicts(billing, "1s", "orders unused")
 
-	// A script may read with consume, so the verdict comes with a warning.
+	// A script's reads are a use, so the time of the last one is known.
 	c.Run("consume salaries")
-	c.Succeeds("clients --unused-topics 1s", "salaries unused", "barnabas consume without --group")
-	c.Succeeds("clients --topic salaries", "reads", "adminclient-")
+	c.Succeeds("clients --topic salaries", "reads", "barnabas-consume")
+	awaitVerdicts(c.User, "1s", "orders unused", "salaries unused")
+	row := regexp.MustCompile(`salaries +unused .*`).FindString(c.Run("clients --unused-topics 1s"))
+	if got := strings.Count(row, " ago"); got != 2 {
+		t.Errorf("the row %q has %d times of use, want those of the write and the read", row, got)
+	}
 
 	// Any topic may be the one that a hidden group subscribes to.
 	c.Client(kgo.ConsumerGroup("accounting"), kgo.ConsumeTopics("salaries"))

@@ -35,6 +35,7 @@ type Setup struct {
 	EnablesLetters bool              // in a dead-letter topic that exists
 	Set            map[string]string // configs of the group
 	Remove         []string          // likewise
+	Reconfigures   bool              // Set or Remove changes a queue that was set up before
 	GroupExists    *bool             // nil if the coordinator has not said
 	// RetentionMillis is the retention of a new topic whose default would not outlast the delay, or 0.
 	RetentionMillis int64
@@ -69,11 +70,13 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 	}
 
 	mayEnableLetters := !isSetUp(current) || r.DeadLetterTopic != ""
+	wasSetUp := isSetUp(current)
 	s.Set = r.changes(current, isNew)
 	for key, value := range s.Set {
 		s.group[key] = configs.Value{Text: value}
 	}
 	s.Remove = r.removals(current)
+	s.Reconfigures = wasSetUp && len(s.Set)+len(s.Remove) > 0
 	for _, key := range s.Remove {
 		delete(s.group, key)
 	}

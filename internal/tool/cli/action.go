@@ -42,6 +42,8 @@ type Action struct {
 	Operand string
 	// OperandFor, if set, chooses the operand by the other options. It returns "" if there is none.
 	OperandFor func(*Args) string
+	// Second is the option that the positional argument after the operand sets.
+	Second string
 	// Several is set if several names may follow the word. They are all values of the operand.
 	Several bool
 	// Pairs is the option that gets each name=value after the word and the operand.

@@ -61,3 +61,11 @@ func (c *Call) describeDefaultCluster(isConnectionError bool) string {
 	}
 	return ""
 }
+
+// RequireNamedCluster is for an action that has found out only from the cluster that it is about to change something there.
+func (c *Call) RequireNamedCluster() error {
+	if c.serverOmitted || c.profileOmitted {
+		return Terse("%s", c.askForCluster())
+	}
+	return nil
+}

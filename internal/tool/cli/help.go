@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/prose"
 )
 
@@ -129,7 +130,7 @@ func (c *Command) printAction(w io.Writer, action *Action) {
 		fmt.Fprintln(w, line)
 	}
 	if len(action.Rare) > 0 {
-		fmt.Fprintln(w, paragraphs(fmt.Sprintf("\"barnabas help --all %s\" also describes %s.", c.Name, namesOf(action.Rare))))
+		fmt.Fprintln(w, paragraphs(fmt.Sprintf("\"barnabas help --all %s\" also describes %s.", problem.Quote(c.Name), namesOf(action.Rare))))
 	}
 
 	fmt.Fprintln(w, "\nExamples:")

@@ -30,12 +30,18 @@ func TopicFilter(expression string) (func(topic string, hideInternal bool) (bool
 	}, nil
 }
 
-// TopicPattern returns the expression of --topic. In a positional argument, legal topic names are literal.
-func (a *Args) TopicPattern() string {
-	if a.Positional("topic") {
-		return topics.QuoteNames(a.Text("topic"))
+// TopicPattern returns the expression of --topic.
+func (c *Call) TopicPattern() string {
+	if c.takesNamesLiterally() {
+		return topics.QuoteNames(c.Args.Text("topic"))
 	}
-	return a.Text("topic")
+	return c.Args.Text("topic")
+}
+
+// takesNamesLiterally reports whether a legal topic name in --topic is no pattern. As one, orders.v1
+// also matches orders-v1, which only a command that reads may get wrong.
+func (c *Call) takesNamesLiterally() bool {
+	return c.Args.Positional("topic") || !c.Command.onlyReads(c.Args)
 }
 
 // MatchingTopics returns the topics that match a filter, by name; "" matches all.
@@ -58,7 +64,7 @@ func MatchingTopics(all kadm.TopicDetails, expression string, hideInternal bool)
 
 // SelectedTopics returns the topics that --topic and --exclude-internal select.
 func (c *Call) SelectedTopics(all kadm.TopicDetails) ([]string, error) {
-	pattern := c.Args.TopicPattern()
+	pattern := c.TopicPattern()
 	// An unset shell variable gives an empty pattern, with which Kafka's script selects nothing.
 	if c.Script && c.Args.Has("topic") && pattern == "" {
 		return nil, nil
@@ -114,7 +120,7 @@ func (c *Call) WarnOfMissingTopics(all kadm.TopicDetails) {
 			continue
 		}
 		matches, _ := MatchingTopics(all, name, false) // a legal name is a valid pattern
-		if len(matches) == 0 || c.Args.Positional("topic") {
+		if len(matches) == 0 || c.takesNamesLiterally() {
 			c.Warnf("topic %q does not exist.%s", name, DidYouMean(name, all.Names()))
 		}
 	}

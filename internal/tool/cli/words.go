@@ -93,6 +93,10 @@ func (c *Command) takeOperands(a *Args, action *Action, hasWord bool) error {
 		a.positional = operand
 		rest = rest[count:]
 	}
+	if action.Second != "" && len(rest) > 0 && !a.Has(action.Second) {
+		a.Set(action.Second, rest[0])
+		rest = rest[1:]
+	}
 	for hasWord && action.Pairs != "" && len(rest) > 0 && strings.Contains(rest[0], "=") {
 		a.Set(action.Pairs, append(a.All(action.Pairs), rest[0])...)
 		rest = rest[1:]

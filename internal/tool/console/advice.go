@@ -58,7 +58,7 @@ var consumeAdvice = map[string]string{
 const (
 	keyedLines   = "To split each line into its key and value, use --key-separator TEXT."
 	recordLines  = "For lines that are whole records in JSON, use --input json. Any other line is sent as it is. -o json prints the count as JSON."
-	nullValue    = `For a tombstone, send the line {"key":"KEY","value":null} with --input json.`
+	nullValue    = `To delete a key from whichever partition holds it, use "barnabas topics delete-key". For a tombstone, send the line {"key":"KEY","value":null} with --input json.`
 	compressWith = "Set compression.type in --command-config FILE."
 )
 

@@ -22,6 +22,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// consumeClientID tells the members of consume --group from those of applications. With the id of
+// the other commands, the brokers would not count its reads as a use of the topic.
+const consumeClientID = "barnabas-consume"
+
 // ConsumeCommand prints and searches the records of a topic. Kafka has no counterpart.
 func ConsumeCommand() *cli.Command {
 	return &cli.Command{
@@ -34,7 +38,7 @@ func ConsumeCommand() *cli.Command {
 			Summary: "Print a topic's records from the beginning to the end, decoded by their schemas.",
 			Details: "It leaves out aborted and open transactions, and creates no topic. " +
 				"With --group it commits what it prints, so the group's application never gets those records; --dry-run only looks. " +
-				"It refuses to commit into a pipe. --exec commits a record once its command has succeeded, and stops before one on which that fails.",
+				"It does not commit into a pipe. --exec commits a record once its command has succeeded, and stops before one on which that fails.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consumeEffect,
 			Options: []string{"group", "exec", "dry-run", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
 			Rare:    []string{"raw", "commit-on-write", "isolation-level", "match-case", "property", "from-beginning", "yes"},
@@ -212,7 +216,7 @@ func runConsume(c *cli.Call) error {
 	commits := group != "" && !c.DryRun()
 	if commits && out.job == nil {
 		const alternatives = "--exec COMMAND commits each record once the command has succeeded. --dry-run only looks."
-		if err := refusePipe(c, group, alternatives); err != nil {
+		if err := rejectPipe(c, group, alternatives); err != nil {
 			return err
 		}
 	}
@@ -222,6 +226,7 @@ func runConsume(c *cli.Call) error {
 		return err
 	}
 	options := slices.Concat(records.ClientOptions(), cli.ConsumerTimeouts(connection))
+	options = append(options, kgo.ClientID(cmp.Or(connection["client.id"], consumeClientID)))
 	inGroup := newMembership(group)
 	if commits {
 		options = append(options, inGroup.options(query.Topic, connection, out.job != nil)...)
@@ -238,7 +243,7 @@ func runConsume(c *cli.Call) error {
 			return err
 		}
 		if out.needsSchemas {
-			failOnRegistryOutage(c.Context, k, query.Decoder)
+			records.FailOnRegistryOutage(c.Context, k, query.Decoder)
 		}
 	}
 

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -9,9 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// consumeClientID tells the members of consume --group from those of applications.
-const consumeClientID = "barnabas-consume"
 
 // rebalancePatience is how long a rebalance waits for the running job of --exec. The group then goes
 // on without this member, and gives the job to another.
@@ -52,7 +48,6 @@ func (s *membership) options(topic string, props map[string]string, runsJobs boo
 		options = append(options, kgo.RebalanceTimeout(rebalancePatience))
 	}
 	return append(options,
-		kgo.ClientID(cmp.Or(props["client.id"], consumeClientID)),
 		kgo.ConsumerGroup(s.group), kgo.DisableAutoCommit(), kgo.AdjustFetchOffsetsFn(fetchNothing),
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.StickyBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(report(true)), kgo.OnPartitionsRevoked(report(false)), kgo.OnPartitionsLost(report(false)),

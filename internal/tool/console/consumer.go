@@ -30,7 +30,7 @@ func ConsoleConsumerCommand() *cli.Command {
 			"It then takes --topic, --whitelist or --blacklist, --from-beginning, --max-messages, --consumer.config, --delete-consumer-offsets, " +
 			"--skip-message-on-error, --formatter and --property.\n" + formatterHelp + "\n" + serdeHelp,
 		Actions: []cli.Action{{
-			Details: "It starts at the end, runs until it is stopped, and may create the topic. Without --group it keeps no offset. With it, it refuses to commit into a pipe. " +
+			Details: "It starts at the end, runs until it is stopped, and may create the topic. Without --group it keeps no offset. With it, it does not commit into a pipe. " +
 				"\"barnabas consume\" starts at the beginning and stops at the end.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consoleConsumerEffect,
 			Options: []string{"from-beginning", "group", "max-messages", "timeout-ms", "include", "partition", "offset", "property"},
@@ -138,7 +138,7 @@ func runConsoleConsumer(c *cli.Call) error {
 		return err
 	}
 	if o.commits != nil {
-		if err := refusePipe(c, o.commits.group, consoleAlternatives); err != nil {
+		if err := rejectPipe(c, o.commits.group, consoleAlternatives); err != nil {
 			return err
 		}
 	}
@@ -222,7 +222,7 @@ func applyIsolationLevel(c *cli.Call, props map[string]string) {
 	}
 }
 
-// consoleAlternatives is console-consumer's advice for refusePipe.
+// consoleAlternatives is console-consumer's advice for rejectPipe.
 const consoleAlternatives = "\"barnabas consume\" with --exec COMMAND commits each record once the command has succeeded, and with --dry-run it only looks."
 
 // before makes a usage error that Kafka's script finds late: after it has

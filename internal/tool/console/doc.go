@@ -14,5 +14,5 @@
 //  6. Without --commit-on-write, a consumer neither commits nor accepts what it writes to a pipe or socket.
 //  7. No part of a record becomes part of a command line.
 //
-// Under the names of Kafka's scripts, Kafka's behavior replaces 3, 4 and 6.
+// Under the names of Kafka's scripts, Kafka's behavior replaces 3, 4 and 6, but a record that fails gives status 1.
 package console

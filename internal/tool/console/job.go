@@ -33,7 +33,7 @@ var recordVariables = []string{
 }
 
 const (
-	// maxVariableBytes is well below the 128 KiB at which Linux refuses to start a program.
+	// maxVariableBytes is well below the 128 KiB at which Linux fails to start a program.
 	maxVariableBytes = 32 << 10
 	// minPipeBytes fit into every empty pipe.
 	minPipeBytes = 4096

@@ -7,10 +7,10 @@ var commitOnWriteOption = cli.Option{
 	Text: "Allow standard output to be a pipe. A record then counts as done once it is written, even if nothing reads it.",
 }.OutsideScript()
 
-// refusePipe is for a command that is about to finish the records that it prints. A program that fails
+// rejectPipe is for a command that is about to finish the records that it prints. A program that fails
 // cannot give back what is in its pipe, so the group would skip those records (invariant 6).
 // alternatives is a sentence that names the command's safe options.
-func refusePipe(c *cli.Call, group, alternatives string) error {
+func rejectPipe(c *cli.Call, group, alternatives string) error {
 	if c.Script || !c.Feeds || c.Args.Has(commitOnWriteOption.Name) {
 		return nil
 	}

@@ -16,8 +16,8 @@ func ProduceCommand() *cli.Command {
 		Name: "produce", Short: "Write lines of standard input to a topic",
 		Long: "It is idempotent and waits for all in-sync replicas, whatever the profile says, so a retry adds no duplicate. " +
 			"It stops at the first line that fails, or at a signal, and then lists the lines that are stored, unknown and not stored.\n" +
-			"A key chooses its partition as in Java's producer. librdkafka's default differs, so to replace or delete a record, " +
-			"find its partition with \"barnabas consume --verbose\" and give --partition.\n" +
+			"A key chooses its partition as in Java's producer. librdkafka's default differs, so to replace a record, " +
+			"find its partition with \"barnabas consume --verbose\" and give --partition. To delete one, use \"barnabas topics delete-key\".\n" +
 			`With --input json a line is {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}. ` +
 			`The headers may also be an object, as in {"h":"x"}. ` +
 			"Only the value is required. A key or value may be null, or be given as keyBase64 or valueBase64.\n" + readerHelp + "\n" + serdeHelp,

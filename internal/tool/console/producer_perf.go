@@ -356,11 +356,13 @@ func (l *latencies) report(c *cli.Call, steady *latencies) error {
 		if steady.acknowledged() > 0 {
 			document["steadyState"] = steady.summarize().fields()
 		}
-		return cmp.Or(c.PrintJSON(document), c.Fail(failure))
+		if err := c.PrintJSON(document); err != nil {
+			return err
+		}
 	}
-	fmt.Fprintln(c.Out, l.summarize().line("records"))
+	c.Printf("%s\n", l.summarize().line("records"))
 	if steady.acknowledged() > 0 {
-		fmt.Fprintln(c.Out, steady.summarize().line("steady state records"))
+		c.Printf("%s\n", steady.summarize().line("steady state records"))
 	}
 
 	if failed > 0 {

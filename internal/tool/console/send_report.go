@@ -103,12 +103,13 @@ func (s *sender) report(inputErr error) error {
 		fmt.Fprintln(c.Err, wire.SchemasGuardReason("writing to it needs ClusterAction on the cluster, and no mirror may be filling it"))
 	}
 
-	if c.Script { // Kafka's script exits with 0 after failed sends
+	if c.Script { // each failure has been printed
 		if first.err != nil && inputErr == nil {
 			c.Hint(first.err)
 			if reason, found := s.reasons.Of(first.err); found {
 				fmt.Fprintln(c.Err, "The first rejection:", reason)
 			}
+			return cli.ErrReported
 		}
 		return inputErr
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,7 +23,7 @@ func ConsoleShareConsumerCommand() *cli.Command {
 		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Release: "4.4.0", Short: "Print a queue's jobs, or run a command for each",
 		Long: execHelp + "\n" + formatterHelp + " print.delivery shows how often a record has been delivered.\n" + serdeHelp,
 		Actions: []cli.Action{{
-			Details: "It accepts each record after writing it, so the group's workers do not get that record. It refuses to do that into a pipe. " +
+			Details: "It accepts each record after writing it, so the group's workers do not get that record. It does not do that into a pipe. " +
 				"--exec accepts a job once its command has succeeded, releases it for its next attempt otherwise, and renews its lock meanwhile.",
 			Operands: "TOPIC", Operand: "topic", Effect: cli.Adds,
 			Options: []string{"group", "exec", "max-messages", "timeout-ms", "reject", "release", "formatter-property"},
@@ -124,12 +125,12 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 func startHint(group, topic string) string {
 	return fmt.Sprintf("A new group starts where its share.auto.offset.reset says: by default at the oldest record, and on Kafka at the end. "+
 		"To deliver every record, also those that the group has finished: "+
-		"barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute --bootstrap-server HOST:PORT", group, topic)
+		"barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute --bootstrap-server HOST:PORT", problem.Quote(group), problem.Quote(topic))
 }
 
 // timeoutHint suggests no reset, which would run a drained queue's jobs again.
 func timeoutHint(group string) string {
-	return fmt.Sprintf(`"barnabas share-groups describe %s" shows whether records are waiting.`, group)
+	return fmt.Sprintf(`"barnabas share-groups describe %s" shows whether records are waiting.`, problem.Quote(group))
 }
 
 func runShareConsumer(c *cli.Call) error {
@@ -143,7 +144,7 @@ func runShareConsumer(c *cli.Call) error {
 	}
 	if o.status == kgo.AckAccept && o.worker == nil {
 		const alternatives = "--exec COMMAND accepts each job once the command has succeeded. \"barnabas consume\" only looks."
-		if err := refusePipe(c, o.props["group.id"], alternatives); err != nil {
+		if err := rejectPipe(c, o.props["group.id"], alternatives); err != nil {
 			return err
 		}
 	}

@@ -38,7 +38,7 @@ func consumeOld(c *cli.Call) error {
 	if props["group.id"] == "" {
 		props["group.id"] = anyGroup()
 	} else if commitsOld(props) && !c.DryRun() {
-		if err := refusePipe(c, props["group.id"], "Without --group, the command only looks."); err != nil {
+		if err := rejectPipe(c, props["group.id"], "Without --group, the command only looks."); err != nil {
 			return err
 		}
 	}

@@ -74,11 +74,6 @@ func printUnusedTopics(c *cli.Call, found clients.UnusedTopics) {
 		c.Notef("The cluster has been watched for %s, since a broker last started.", formatSpan(found.WatchedMs))
 	}
 	c.Notef("An application that is stopped, or runs less often than every %s, is not seen.", c.Args.Text("unused-topics"))
-
-	// A script may depend on such reads, and the table has no trace of them.
-	if len(found.Unused) > 0 {
-		c.Notef("The reads of barnabas consume without --group, the web UI and mirror links do not count. --topic lists them.")
-	}
 }
 
 func marksOf(t clients.IdleTopic) string {

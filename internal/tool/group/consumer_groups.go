@@ -74,13 +74,11 @@ func consumerGroupsActions() []cli.Action {
 		Word: "delete-offsets", Summary: "Delete a group's offsets in topics that it no longer reads.",
 		Operands: "GROUP --topic NAME", Operand: "group",
 		Options:  []string{"topic", "dry-run", "yes"},
-		Texts:    previewText,
 		Examples: []string{"barnabas consumer-groups delete-offsets billing --topic orders:1 --profile prod"},
 	}, {
 		Word: "delete", Summary: "Delete a group that has no members, with its offsets.",
 		Operands: "GROUP", Operand: "group",
 		Options:  []string{"all-groups", "dry-run", "yes"},
-		Texts:    previewText,
 		Examples: []string{"barnabas consumer-groups delete billing --profile prod"},
 	}, {
 		Word: "validate-regex", Summary: "Check a regular expression for a subscription. It needs no broker.", Effect: cli.Reads,

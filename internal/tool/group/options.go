@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tool/cli"
 )
 
@@ -15,7 +16,7 @@ var (
 	executeOption = cli.Option{Name: "execute", Text: "Make the reset. Without it, the new offsets are only shown."}
 	exportOption  = cli.Option{Name: "export", Text: "Print the new offsets as CSV, which --from-file reads."}
 	totalsOption  = cli.Option{Name: "totals", Ours: true, Text: "Add the lag of each topic and of the group."}
-	dryRunOption  = cli.Option{Name: "dry-run", Text: "Show what would be done, and change nothing. Under the script's name, only a reset takes it."}
+	dryRunOption  = cli.Option{Name: "dry-run", Text: cli.DryRun.Text}
 
 	byDurationOption = cli.Option{
 		Name: "by-duration", Arg: "duration",
@@ -49,9 +50,6 @@ var (
 	resetWays    = []string{"to-offset", "shift-by", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current", "from-file"}
 )
 
-// previewText is the text of --dry-run in the help of a deletion, which only the name barnabas shows.
-var previewText = map[string]string{"dry-run": cli.DryRun.Text}
-
 const resetDetails = "Stop the group's members first. Without --execute it only shows the new offsets; with it, the cluster must be named. " +
 	"It then prints the old offsets first."
 
@@ -80,9 +78,9 @@ func notePreview(c *cli.Call) {
 	case typed.Count("bootstrap-server", "profile") > 0:
 		c.Notef(onlyPreview)
 	case connection.Profile != "":
-		c.Notef("%s To apply this, add: --execute --profile %s", onlyPreview, connection.Profile)
+		c.Notef("%s To apply this, add: --execute --profile %s", onlyPreview, problem.Quote(connection.Profile))
 	default:
-		c.Notef("%s To apply this, add: --execute -b %s", onlyPreview, connection.BootstrapServer)
+		c.Notef("%s To apply this, add: --execute -b %s", onlyPreview, problem.Quote(connection.BootstrapServer))
 	}
 }
 

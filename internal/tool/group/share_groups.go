@@ -61,11 +61,11 @@ func ShareGroupsCommand() *cli.Command {
 func shareGroupsActions() []cli.Action {
 	return []cli.Action{{
 		Word: "create", Summary: "Set up a work queue, with retries and a dead-letter topic.", Effect: cli.Adds,
-		Details:  "It creates the topic if that is missing. The group starts at the oldest record. A repeat changes only what its options name.",
+		Details:  "It creates the topic if that is missing. The group starts at the oldest record. A repeat changes only what its options name, and then needs a named cluster.",
 		Operands: "GROUP --topic NAME", Operand: "group",
 		Options:  []string{"topic", "partitions", "attempts", "backoff", "delay", "lock-duration", "dead-letter-topic", "dry-run"},
-		Texts:    map[string]string{"topic": "The topic that holds the jobs.", "dry-run": cli.DryRun.Text},
-		Examples: []string{"barnabas share-groups create workers --topic jobs -p 3", "barnabas share-groups create workers --topic jobs --attempts 8 --backoff 5s"},
+		Texts:    map[string]string{"topic": "The topic that holds the jobs."},
+		Examples: []string{"barnabas share-groups create workers --topic jobs -p 3", "barnabas share-groups create workers --topic jobs --attempts 8 --backoff 5s --profile prod"},
 	}, {
 		Word: "list", Summary: "List the share groups.", Effect: cli.Reads,
 		Options:  []string{"state"},
@@ -84,7 +84,6 @@ func shareGroupsActions() []cli.Action {
 		Operands: "GROUP", Operand: "group",
 		Options:  []string{"dry-run", "yes"},
 		Rare:     []string{"timeout"},
-		Texts:    previewText,
 		Examples: []string{"barnabas share-groups replay workers --dry-run", "barnabas share-groups replay workers"},
 	}, {
 		Word: "reset-offsets", Summary: "Rewind a group so that it gets records again, or move it ahead.",
@@ -98,14 +97,13 @@ func shareGroupsActions() []cli.Action {
 		Operands: "GROUP --topic NAME", Operand: "group",
 		Options:  []string{"topic", "dry-run", "yes"},
 		Rare:     []string{"timeout"},
-		Texts:    map[string]string{"topic": "A topic. It may be repeated.", "dry-run": cli.DryRun.Text},
+		Texts:    map[string]string{"topic": "A topic. It may be repeated."},
 		Examples: []string{"barnabas share-groups delete-offsets workers --topic jobs --profile prod"},
 	}, {
 		Word: "delete", Summary: "Delete a group that has no members, with its offsets.",
 		Operands: "GROUP", Operand: "group",
 		Options:  []string{"all-groups", "dry-run", "yes"},
 		Rare:     []string{"timeout"},
-		Texts:    previewText,
 		Examples: []string{"barnabas share-groups delete workers --profile prod"},
 	}}
 }

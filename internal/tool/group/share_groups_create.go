@@ -66,6 +66,11 @@ func createQueue(c *cli.Call) error {
 		}
 
 		if !c.DryRun() {
+			if err := c.RequireNamedCluster(); err != nil && setup.Reconfigures {
+				c.Notef("Queue %s exists, and this would change its settings.", c.Escape(request.Group))
+				return err
+			}
+
 			ctx, cancel := shareTimeout(c)
 			defer cancel()
 			if err := setup.Apply(ctx, admin.kafka); err != nil {

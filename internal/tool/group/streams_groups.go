@@ -63,7 +63,6 @@ func streamsGroupsActions() []cli.Action {
 		Operands: "GROUP", Operand: "group",
 		Options: slices.Concat(usualTargets, []string{"all-input-topics", "input-topic", "delete-all-internal-topics", "dry-run", "execute"}),
 		Rare:    []string{"shift-by", "to-datetime", "by-duration", "from-file", "to-current", "export", "delete-internal-topic", "all-groups", "timeout", "yes"},
-		Texts:   previewText,
 		Examples: []string{
 			"barnabas streams-groups reset-offsets wordcount --all-input-topics --to-earliest --dry-run",
 			"barnabas streams-groups reset-offsets wordcount --input-topic orders --to-earliest --execute --profile prod",
@@ -73,14 +72,12 @@ func streamsGroupsActions() []cli.Action {
 		Operands: "GROUP", Operand: "group",
 		Options:  []string{"input-topic", "all-input-topics", "dry-run", "yes"},
 		Rare:     []string{"timeout"},
-		Texts:    previewText,
 		Examples: []string{"barnabas streams-groups delete-offsets wordcount --input-topic orders --profile prod"},
 	}, {
 		Word: "delete", Summary: "Delete a group that has no members, with its offsets and its topology.",
 		Operands: "GROUP", Operand: "group",
 		Options:  []string{"delete-all-internal-topics", "all-groups", "dry-run", "yes"},
 		Rare:     []string{"timeout"},
-		Texts:    previewText,
 		Examples: []string{"barnabas streams-groups delete wordcount --delete-all-internal-topics --profile prod"},
 	}}
 }
@@ -98,7 +95,7 @@ func checkStreamsGroups(c *cli.Call) error {
 	}
 
 	resets := a.Has("reset-offsets")
-	executesReset := resets && (a.Has("execute") || c.DryRun())
+	executesReset := resets && (a.Has("execute") || c.DryRun() && !c.Script)
 	badScope := checkOneOf(a, "the topics", "all-input-topics", "input-topic")
 	switch {
 	case err != nil:

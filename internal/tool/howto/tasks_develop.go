@@ -123,9 +123,11 @@ var recordTasks = []Task{{
 	Words:   "copy clone cp shovel forward rename pipe transfer duplicate republish move",
 	Command: "barnabas consume TOPIC --raw -o json | barnabas produce OTHER --input json",
 }, {
-	Phrase: "delete the records of one key",
-	Words:  "tombstone null gdpr forget erase redact delete-key key",
-	Page:   "docs/develop/records.md#replace-or-delete-a-key",
+	Phrase:  "delete the records of one key",
+	Words:   "tombstone null gdpr forget erase redact delete-key key",
+	Command: "barnabas topics delete-key TOPIC KEY -b HOST:PORT",
+	Page:    "docs/develop/records.md#replace-or-delete-a-key",
+	Deletes: true,
 }, {
 	Phrase: "take records from webhooks or over HTTP",
 	Words: "webhook http rest proxy http-proxy pandaproxy curl post api hook gateway bridge endpoint https ingest github stripe " +
@@ -202,13 +204,13 @@ var queueTasks = []Task{{
 }, {
 	Phrase:  "delay a queue's jobs",
 	Words:   "delay schedule defer later postpone timer delay-seconds delayed-message reminder wait future snooze cron",
-	Command: "barnabas share-groups create GROUP --topic TOPIC --delay 15m",
+	Command: "barnabas share-groups create GROUP --topic TOPIC --delay 15m -b HOST:PORT",
 	Page:    "docs/develop/queues.md#delayed-jobs",
 }, {
 	Phrase: "set how often and how long a job is tried",
 	Words: "retry attempt backoff visibility visibility-timeout lock lease redeliver redelivery max-receive-count delivery-limit " +
 		"timeout ack-timeout requeue extend prefetch",
-	Command: "barnabas share-groups create GROUP --topic TOPIC --attempts 8 --backoff 5s --lock-duration 1m",
+	Command: "barnabas share-groups create GROUP --topic TOPIC --attempts 8 --backoff 5s --lock-duration 1m -b HOST:PORT",
 	Page:    "docs/develop/queues.md#settings",
 }, {
 	Phrase:  "see how many jobs wait in a queue",

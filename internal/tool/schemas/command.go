@@ -69,9 +69,9 @@ var schemaActions = []cli.Action{
 	{
 		Word: "set-compatibility", Summary: "Set which changes a subject accepts.",
 		Details:  "Without a subject, it sets the level of all that have none of their own.",
-		Operands: "[SUBJECT]", Operand: "subject", Effect: cli.Adds,
+		Operands: "[SUBJECT]", Operand: "subject",
 		Options:  []string{"level", "registry-url"},
-		Examples: []string{"barnabas schemas set-compatibility orders-value --level FULL"},
+		Examples: []string{"barnabas schemas set-compatibility orders-value --level FULL --profile prod"},
 	},
 	{
 		Word: "delete", Summary: "Delete a subject, or one version of it.",
@@ -92,9 +92,9 @@ var schemaActions = []cli.Action{
 	},
 	{
 		Word: "accept-loss", Summary: "End the report that the topic _schemas has lost schemas.",
-		Details: "Their ids stay used, and records with those ids stay unreadable.", Effect: cli.Adds,
+		Details:  "Their ids stay used, and records with those ids stay unreadable.",
 		Options:  []string{"dry-run", "yes"},
-		Examples: []string{"barnabas schemas accept-loss"},
+		Examples: []string{"barnabas schemas accept-loss --profile prod"},
 	},
 }
 

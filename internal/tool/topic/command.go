@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/rebalance"
 )
@@ -14,7 +15,8 @@ func TopicsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "topics", Script: "kafka-topics", Short: "Create, list, describe, change, empty and delete topics",
 		Long: "In \"barnabas topics delete orders.v1 --profile NAME\", a legal topic name after the action means exactly that topic, also in a " +
-			"comma-separated list. Anything else is a regular expression, as is the value of --topic. Only create never takes a pattern.\n\n" +
+			"comma-separated list. Anything else is a regular expression. --topic is read likewise, except that list and describe always take it for one. " +
+			"create and delete-key never take a pattern.\n\n" +
 			"alter --config changes every selected topic, but an internal topic only if it is named in full. The brokers check the change " +
 			"for all topics before the first one gets it. Under the name of Kafka's script, changing configs needs --zookeeper.\n\n" +
 			"alter --replication-factor adds or removes replicas, of internal topics too, and waits until that is done. " +
@@ -149,6 +151,16 @@ var topicActions = []cli.Action{
 			"barnabas topics delete orders --profile prod",
 		},
 	},
+	{
+		Word: "delete-key", Summary: "Delete the records of one key from a compacted topic.",
+		Details: "It reads the whole topic, asks on a terminal, and writes a tombstone into each partition that holds the key. " +
+			"It then says when the old values leave the disks and the backup. A key with a schema is given as consume prints it.",
+		Operands: "TOPIC KEY", Operand: "topic", Second: "key",
+		Options:  []string{"key-format", "if-exists", "dry-run", "yes"},
+		Rare:     []string{"key"},
+		Texts:    map[string]string{"if-exists": "Succeed even if no record has the key."},
+		Examples: []string{"barnabas topics delete-key customers 42 --if-exists --profile prod"},
+	},
 }
 
 // partitionFilters are the options that limit describe to some partitions.
@@ -164,9 +176,14 @@ var topicOptions = []cli.Option{
 	{Name: "alter", Text: "Change the configs, partitions or replicas of the topics."},
 	{Name: "empty", Ours: true, Text: "Delete all records of the topics, and keep the topics."},
 	{Name: "delete", Text: "Delete the topics with all their records."},
+	cli.Option{Name: "delete-key", Text: "Delete the records of one key from a compacted topic."}.OutsideScript(),
 
+	cli.Option{Name: "key", Arg: "key", Text: "The key to delete. It may also follow the topic."}.OutsideScript(),
+	cli.Option{Name: "key-format", Arg: "format", Values: schema.Formats,
+		Text: "How the key is stored, if it has no schema: as text, as an integer of 8 bytes, as a uuid of 16, or as the bytes of hex digits."}.OutsideScript(),
 	{Name: "topic", Arg: "topic", Topic: true,
-		Text: "The name of the new topic. For the other actions it is a regular expression, in which a comma separates alternatives."},
+		Text: "The name of the new topic. For the other actions it is a regular expression, in which a comma separates alternatives. " +
+			"For a change or a deletion, a legal topic name is only that name."},
 	{Name: "topic-id", Arg: "id", Text: "Describe the topic that has this id."},
 	{Name: "exclude-internal", Text: "Leave out the brokers' own topics, such as __consumer_offsets."},
 	cli.Option{Name: "long", Aliases: []string{"l"},
@@ -307,8 +324,9 @@ func checkOptionsOfAction(a *cli.Args, action string) error {
 		a.OnlyWith(action, []string{"alter"}, "delete-config"),
 		a.OnlyWith(action, []string{"describe"}, append(slices.Clone(partitionFilters), "topics-with-overrides")...),
 		a.Exclude("topics-with-overrides", partitionFilters...),
-		a.OnlyWith(action, []string{"describe", "alter", "empty", "delete"}, "if-exists"),
+		a.OnlyWith(action, []string{"describe", "alter", "empty", "delete", "delete-key"}, "if-exists"),
 		a.OnlyWith(action, []string{"empty", "delete"}, "without-backup"),
+		a.OnlyWith(action, []string{"delete-key"}, "key", "key-format"),
 		a.OnlyWith(action, []string{"create"}, "if-not-exists"),
 		a.OnlyWith(action, []string{"list"}, "long", "sort"),
 		a.Exclude("long", "zookeeper"),

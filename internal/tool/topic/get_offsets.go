@@ -71,7 +71,7 @@ func runGetOffsets(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	filter, err := offsetFilter(a)
+	filter, err := offsetFilter(c)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,8 @@ func offsetTime(s string) (int64, error) {
 	return n, nil
 }
 
-func offsetFilter(a *cli.Args) (partitionFilter, error) {
+func offsetFilter(c *cli.Call) (partitionFilter, error) {
+	a := c.Args
 	if a.Has("topic-partitions") {
 		if err := a.Exclude("topic-partitions", "topic", "partitions"); err != nil {
 			return nil, err
@@ -135,7 +136,7 @@ func offsetFilter(a *cli.Args) (partitionFilter, error) {
 	allows := func(string, bool) (bool, error) { return true, nil }
 	if a.Has("topic") {
 		var err error
-		if allows, err = cli.TopicFilter(a.TopicPattern()); err != nil {
+		if allows, err = cli.TopicFilter(c.TopicPattern()); err != nil {
 			return nil, err
 		}
 	}

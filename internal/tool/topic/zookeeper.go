@@ -41,7 +41,7 @@ func checkTopicsOld(a *cli.Args) error {
 			return err
 		}
 	}
-	for _, name := range []string{"under-min-isr-partitions", "at-min-isr-partitions", "topic-id", "empty"} {
+	for _, name := range []string{"under-min-isr-partitions", "at-min-isr-partitions", "topic-id", "empty", "delete-key"} {
 		if err := a.Exclude(name, "zookeeper"); err != nil {
 			return err
 		}

@@ -34,7 +34,7 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 		"configs" + at + " t":                   "tmp1\n:",
 		"configs" + at + " set t":               "tmp1\n:",
 		"consumer-groups" + at + " describe ''": "billing\n:",
-		"topics" + at + " de":                   "describe\ndelete\n:",
+		"topics" + at + " de":                   "describe\ndelete\ndelete-key\n:",
 	} {
 		if got := c.run("__complete "+line, ""); !strings.HasPrefix(got, want) {
 			t.Errorf("completions of %q = %q, want the prefix %q", line, got, want)
@@ -99,7 +99,7 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 		{"topics alter tmp1 --partitions 2", 0, "", "now has 2 partitions"},
 		{"topics delete --topic ''", 1, "", "is empty"},
 		{"topics delete ''", 1, "", "is empty"},
-		{"topics delete --topic orders.v1 --dry-run --output json", 0, `"wouldDelete":\["orders-v1","orders.v1"\]`, ""},
+		{"topics delete --topic orders.v1 --dry-run --output json", 0, `"wouldDelete":\["orders.v1"\]`, ""},
 		{"topics empty orders.v1", 0, "^Emptied topic orders.v1.\n$", ""},
 		{"topics delete orders.v1,tmp.*,gone", 0, "", "\"gone\" does not exist.\nDeleted topic orders.v1.\nDeleted topic tmp1.\n$"},
 		{"get-offsets orders-v1 --time earliest", 0, "^orders-v1:0:0\n$", ""},

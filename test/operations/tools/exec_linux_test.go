@@ -95,7 +95,7 @@ func TestExec(t *testing.T) {
 	t.Parallel()
 	c := startWorkerCluster(t)
 	for name, test := range map[string]func(*testing.T, fixture.User){
-		"pipes are refused":                   refusePipes,
+		"pipes are rejected":                  rejectPipes,
 		"a failure stops consume":             failAJobOfAGroup,
 		"a failure leads to a dead letter":    failAJobOfAQueue,
 		"a rebalance waits for the job":       rebalanceDuringAJob,
@@ -118,7 +118,7 @@ func TestExec(t *testing.T) {
 	}
 }
 
-func refusePipes(t *testing.T, u fixture.User) {
+func rejectPipes(t *testing.T, u fixture.User) {
 	w := newWorkshop(t, u, "piped", true, "--backoff 1ms")
 	w.fill(3)
 	into := func(kind string, cmd *exec.Cmd) (said string, status int) {

@@ -72,6 +72,8 @@ func TestExamplesOfRecordsAndGroups(t *testing.T) {
 	prints("groups delete", "would delete group billing", "Deleted group audit. Deleted group billing.")
 
 	prints("share-groups create", "Created topic jobs", "8 attempts")
+	s.succeeds("barnabas share-groups create workers --topic jobs")
+	s.exits(1, "barnabas share-groups create workers --topic jobs --attempts 2", "Queue workers exists", "does not use the default cluster")
 	c.Produce("jobs", "k=job")
 	prints("console-share-consumer", "job")
 	prints("share-groups list", "workers Empty")

@@ -74,8 +74,9 @@ func trySchemaExamples(s *exampleShell) {
 	s.runExamples("schemas copy", "schemas register", "schemas check", "schemas list", "schemas describe", "schemas set-compatibility")
 	s.succeeds("barnabas schemas ls", "notes\norders-value\n")
 	s.succeeds("barnabas schemas get orders-value", `"Order"`)
-	s.succeeds("barnabas schemas --set-compatibility none notes", "level of notes is NONE")
-	s.exits(1, "barnabas schemas set-compatibility FULL", "--level is missing. For example")
+	s.exits(1, "barnabas schemas set-compatibility notes --level NONE", "does not use the default cluster")
+	s.succeeds("barnabas schemas --set-compatibility none notes --profile prod", "level of notes is NONE")
+	s.exits(1, "barnabas schemas set-compatibility FULL --profile prod", "--level is missing. For example")
 
 	s.runExamples("schemas delete", "schemas accept-loss")
 	fixture.Lacks(s.t, s.succeeds("barnabas schemas ls"), "orders-value")
@@ -84,7 +85,7 @@ func trySchemaExamples(s *exampleShell) {
 func tryTopicExamples(s *exampleShell) {
 	s.runExamples("topics create", "topics list")
 	awaitOutput(s, "barnabas topics describe invoices refunds customers", "cleanup.policy=compact")
-	s.runExamples("topics describe")
+	s.runExamples("topics describe", "topics delete-key")
 	s.succeeds("barnabas topics describe refunds orders", "PartitionCount: 3", "retention.ms=604800000", "retention.bytes=10737418240")
 
 	s.succeeds("printf 'a\\nb\\nc\\n' | barnabas produce orders --partition 0")

@@ -32,7 +32,7 @@ func TestTheCommandOfEachDailyTaskRuns(t *testing.T) {
 	// Of the placeholders that begin at the same place, the first one here is replaced.
 	names := strings.NewReplacer(
 		"create TOPIC -p COUNT", "create doomed -p 1", "alter TOPIC -p COUNT", "alter doomed -p 2", "topics delete TOPIC", "topics delete doomed",
-		"set TOPIC", "set doomed", "empty TOPIC", "empty signups", "groups delete GROUP", "groups delete gone",
+		"delete-key TOPIC KEY", "delete-key customers a", "set TOPIC", "set doomed", "empty TOPIC", "empty signups", "groups delete GROUP", "groups delete gone",
 		"share-groups create GROUP --topic TOPIC --delay", "share-groups create later --topic signups --delay",
 		"share-groups create GROUP", "share-groups create workers", "share-groups describe GROUP", "share-groups describe workers",
 		"replay GROUP", "replay workers", "dlq.GROUP", "dlq.workers", "-g GROUP", "-g workers",
@@ -41,6 +41,8 @@ func TestTheCommandOfEachDailyTaskRuns(t *testing.T) {
 		"why --group", "why --interval 1s --group", "--num-records 10000", "--num-records 10", "HOST1,HOST2,HOST3", "127.0.0.1,127.0.0.2,127.0.0.3",
 	)
 	c.CreateTopic("signups", 1)
+	c.CreateTopic("customers", 1, "cleanup.policy=compact")
+	c.Produce("customers", "a=1")
 
 	for _, task := range howto.Tasks {
 		isSkipped := slices.ContainsFunc(onlyParsed, func(part string) bool { return strings.Contains(task.Command, part) })

@@ -33,8 +33,10 @@ func TestAFirstSchemaTakesTwoAttempts(t *testing.T) {
 	c.Start(node)
 	c.Succeeds(register, "has id 1")
 
-	// This record creates the topic.
-	fixture.Contains(t, produceLines(t, c.User, 0, "produce payments", `{"id":1}`), "has a schema for its values")
+	for _, command := range []string{"produce", "console-producer"} {
+		fixture.Contains(t, produceLines(t, c.User, 1, command+" payments", `{"id":0}`), "has a schema for its values", "value.format=schema")
+	}
+	produceLines(t, c.User, 0, "produce payments --property value.format=text", `{"id":1}`) // which creates the topic
 	fixture.Lacks(t, produceLines(t, c.User, 0, "produce payments --property value.format=schema", `{"id":2}`), "Warning")
 	c.Succeeds("consume payments --offset 1 -p 0 -o json", `"value":{"id":2}`)
 }

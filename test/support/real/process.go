@@ -301,7 +301,7 @@ func Run(t testing.TB, limit time.Duration, cmd *exec.Cmd) string {
 }
 
 // Try is Run for a command that may fail. A command that exceeds the limit is killed.
-// The standard output of barnabas is a file, because its consumers refuse to commit into a pipe.
+// The standard output of barnabas is a file, because its consumers reject a pipe.
 func Try(t testing.TB, limit time.Duration, cmd *exec.Cmd) (stdout, stderr string, err error) {
 	t.Helper()
 	ranCommand.Store(t.Name(), true)

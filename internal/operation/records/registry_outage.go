@@ -1,4 +1,4 @@
-package console
+package records
 
 import (
 	"cmp"
@@ -8,10 +8,9 @@ import (
 	"slices"
 
 	"barnabas/internal/operation"
-	"barnabas/internal/operation/records"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// failOnRegistryOutage makes a decoder's search for a registry fail, in place of finding none, while
-// registryOutage holds. A group would otherwise commit records that it has printed undecoded.
-func failOnRegistryOutage(ctx context.Context, k *kgo.Client, d *records.Decoder) {
+// FailOnRegistryOutage makes a decoder's search for a registry fail, in place of finding none, while
+// registryOutage holds. It is for a caller that must not take an undecoded record for a plain one.
+func FailOnRegistryOutage(ctx context.Context, k *kgo.Client, d *Decoder) {
 	find := d.FindRegistry
 	d.FindRegistry = func() (*schema.Registry, error) {
 		// A broker may stop or return during the search.
@@ -50,7 +49,7 @@ func registryOutage(ctx context.Context, k *kgo.Client) error {
 	if err != nil || len(down) == 0 {
 		return err
 	}
-	return fmt.Errorf("no schema registry responds, and it may be on a broker that is down: %s", cli.JoinInts(down, ", "))
+	return fmt.Errorf("no schema registry responds, and it may be on a broker that is down: %s", prose.Some(down))
 }
 
 // downBrokers returns the brokers that have replicas and are not running.
