@@ -60,7 +60,7 @@ func TestAPastedCommandTakesAGroupsNameLiterally(t *testing.T) {
 	s.succeeds("barnabas console-share-consumer jobs -g '" + name + "' -n 1 --reject")
 
 	why := "barnabas why --interval 1ms --group '" + name + "'"
-	awaitOutput(s, why, "1 dead letter")
+	awaitOutput(s, why, "1 record to replay")
 	s.succeeds(regexp.MustCompile(`barnabas share-groups replay [^"]*`).FindString(s.succeeds(why)), "Sent 1 dead letter")
 	if _, err := os.Stat(filepath.Join(s.dir, "made")); err == nil {
 		t.Error("a part of the group's name ran as a command")
