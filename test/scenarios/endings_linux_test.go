@@ -345,7 +345,7 @@ func (j *job) print(command string) {
 	case "console-consumer":
 		command += " --from-beginning"
 	case "console-share-consumer":
-		j.Run("configs --alter --add-config share.auto.offset.reset=earliest --group " + j.name)
+		j.Run("configs --alter --add-config share.auto.offset.reset=earliest,share.redelivery.backoff.ms=0 --group " + j.name)
 	default:
 		command += " " + j.cluster.ZooKeeper + " --consumer-property auto.offset.reset=smallest"
 	}
