@@ -86,10 +86,11 @@ func TestEachProblemOfAClusterShowsEverywhereAndClears(t *testing.T) {
 	}, {
 		codes: []string{"partition-depends-on-rack"}, state: "degraded",
 		cause: func(o observer) {
-			fixture.Contains(t, o.Run("status --strict"), "Release: Barnabas 0.")
 			fixture.Contains(t, o.Run("configs describe --topic strict"), "min.insync.replicas=3")
 			fixture.Equal(t, o.Read("single", 0), "0:key=value")
 			o.Run("topics delete --topic strict")
+			o.AwaitGone("status", "Warning:")
+			fixture.Contains(t, o.Run("status --strict"), "Release: Barnabas 0.")
 			o.Run("topics create --topic one-rack --replica-assignment 1:2")
 		},
 	}, {
