@@ -203,3 +203,26 @@ func TestTheCopyOfADeletedTopicKeepsItsDenies(t *testing.T) {
 	to.Succeeds("topics --delete --topic t")
 	to.AwaitGone("acls --list", "DENY")
 }
+
+// Rejecting it would protect nothing, and leave the standby behind until all its brokers have restarted.
+func TestLinkWithCredentialsInClearFollowsAgain(t *testing.T) {
+	t.Parallel()
+	addr := "127.0.0.1:" + real.FreePort(t)
+	from, _ := single(t, "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+addr, "sasl.enabled.mechanisms=PLAIN",
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+plainModule+`user_link="secret";`)
+	login := " --source " + addr + " --source-config " + fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT",
+		"sasl.mechanism=PLAIN", "sasl.jaas.config="+plainModule+`username="link" password="secret";`)
+	to := connect(t, fixture.Single(t, "offsets.topic.num.partitions=2").Bootstrap)
+	from.CreateTopic("t", 1)
+	writeBatches(from, "t", "a")
+
+	createLink(to, "t", from)
+	to.Succeeds("mirror update --name t" + login)
+	awaitValues(to, "t", "a")
+	to.Succeeds("mirror failover --name t --yes")
+	to.Fails("mirror follow --name other --topics t"+login, "in clear text")
+
+	to.Succeeds("mirror follow --name t")
+	writeBatches(from, "t", "b")
+	awaitValues(to, "t", "a b")
+}
