@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/topicname"
@@ -28,28 +29,37 @@ func ListGroups(ctx context.Context, k *kgo.Client, states ...string) (kadm.List
 
 // ListGroupsThrough is ListGroups for a caller that has its own way to ask a broker.
 func ListGroupsThrough(ctx context.Context, k *kgo.Client, send grouplist.Sender, states ...string) (kadm.ListedGroups, error) {
-	var isHidden bool
+	var seesCoordinators bool
 	describe := func() (*kmsg.MetadataResponse, error) {
 		metadata, err := Hedge(ctx, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
-			return grouplist.OffsetsRequest().RequestWith(ctx, k)
+			return grouplist.AllTopicsRequest().RequestWith(ctx, k)
 		})
-		isHidden = err == nil && len(metadata.Topics) > 0 && metadata.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code
+		seesCoordinators = err == nil && grouplist.ShowsCoordinators(metadata)
 		return metadata, err
 	}
 
 	listed, err := grouplist.OfCluster(ctx, describe, send, states...)
-	if err != nil || !isHidden {
+	if err != nil || seesCoordinators {
 		return listed, err
 	}
+	return listed, checkUnseenCoordinators(ctx, k)
+}
 
+// checkUnseenCoordinators returns ErrUnverified if a broker is down, unless the cluster has no offsets topic.
+func checkUnseenCoordinators(ctx context.Context, k *kgo.Client) error {
 	brokers, err := AllBrokers(ctx, k)
-	for _, b := range brokers {
-		if b.IsFenced {
-			return listed, fmt.Errorf("broker %d is down, and %w", b.NodeID, ErrUnverified)
-		}
-	}
 	if LacksAPI(err) {
-		err = nil
+		return nil
 	}
-	return listed, err
+	down := slices.IndexFunc(brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced })
+	if down < 0 {
+		return err
+	}
+
+	// Only a request by name tells a hidden topic from an absent one.
+	metadata, err := grouplist.OffsetsRequest().RequestWith(ctx, k)
+	if err == nil && len(metadata.Topics) > 0 && metadata.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
+		return nil
+	}
+	return fmt.Errorf("broker %d is down, and %w", brokers[down].NodeID, ErrUnverified)
 }

@@ -25,7 +25,15 @@ func (s *source) listGroups(ctx context.Context) ([]kadm.ListedGroup, error) {
 		return nil, err
 	}
 
-	describe := func() (*kmsg.MetadataResponse, error) { return grouplist.OffsetsRequest().RequestWith(ctx, s) }
+	describe := func() (*kmsg.MetadataResponse, error) {
+		request := grouplist.AllTopicsRequest()
+		if s.seesCoordinators.Load() {
+			request = grouplist.OffsetsRequest()
+		}
+		metadata, err := request.RequestWith(ctx, s)
+		s.seesCoordinators.Store(err == nil && grouplist.ShowsCoordinators(metadata))
+		return metadata, err
+	}
 	listed, err := grouplist.OfCluster(ctx, describe, func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
 		return s.Broker(int(broker)).RetriableRequest(ctx, r)
 	})

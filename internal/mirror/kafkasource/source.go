@@ -48,6 +48,8 @@ type source struct {
 	controller atomic.Pointer[int32]  // likewise; nil once it has failed
 	addresses  sync.Map               // by broker id
 	apis       atomic.Pointer[servedAPIs]
+
+	seesCoordinators atomic.Bool // the last listing of groups could describe the offsets topic
 }
 
 // Opener returns the mirror.Opener. A link's secrets are the result of [Secrets].

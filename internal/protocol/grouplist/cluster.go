@@ -13,12 +13,22 @@ import (
 
 var errMoving = errors.New("the coordinators are changing")
 
-// OffsetsRequest returns the request for the metadata that says which brokers are coordinators.
+// AllTopicsRequest returns a request for the metadata that says which brokers are coordinators.
+// The response omits the offsets topic if the caller may not describe it, and no denial is recorded.
+func AllTopicsRequest() *kmsg.MetadataRequest { return new(kmsg.MetadataRequest) }
+
+// OffsetsRequest is AllTopicsRequest with a smaller response, for a caller that has seen the offsets topic.
+// For others, the broker logs and counts a denial, and a regular listing would raise an alert.
 func OffsetsRequest() *kmsg.MetadataRequest {
 	return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(topicname.Offsets)}}}
 }
 
-// OfCluster lists the groups as a client does. describe sends an OffsetsRequest to any broker.
+// ShowsCoordinators reports whether metadata has the partitions of the offsets topic.
+func ShowsCoordinators(metadata *kmsg.MetadataResponse) bool {
+	return len(placementOf(metadata).leaders) > 0
+}
+
+// OfCluster lists the groups as a client does. describe sends one of those requests to any broker.
 // The error is that of describe, or an *IncompleteError.
 func OfCluster(ctx context.Context, describe func() (*kmsg.MetadataResponse, error), send Sender, states ...string) (kadm.ListedGroups, error) {
 	return Settle(ctx, func() (kadm.ListedGroups, error) {
@@ -35,7 +45,7 @@ func OfCluster(ctx context.Context, describe func() (*kmsg.MetadataResponse, err
 			if err != nil {
 				return nil, err
 			}
-			own, err := send(ctx, broker, OffsetsRequest())
+			own, err := send(ctx, broker, expected.request())
 			if err == nil && !expected.agrees(placementOf(own.(*kmsg.MetadataResponse)), broker) {
 				err = errMoving
 			}
@@ -62,6 +72,9 @@ func placementOf(metadata *kmsg.MetadataResponse) placement {
 	slices.Sort(p.live)
 
 	for _, t := range metadata.Topics {
+		if t.Topic == nil || *t.Topic != topicname.Offsets {
+			continue
+		}
 		for _, partition := range t.Partitions {
 			l := leader{partition.Leader, partition.LeaderEpoch}
 			if !slices.Contains(p.live, l.id) {
@@ -86,6 +99,14 @@ func (p placement) coordinators() (ids []int32) {
 		ids = append(ids, l.id)
 	}
 	return ids
+}
+
+// request asks a broker for as much of its own view as agrees compares.
+func (p placement) request() *kmsg.MetadataRequest {
+	if len(p.leaders) == 0 {
+		return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	}
+	return OffsetsRequest()
 }
 
 // agrees reports whether a broker's own view gives it the groups that p does.

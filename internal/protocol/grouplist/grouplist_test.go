@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,7 +42,10 @@ func (c *cluster) leader(partition int) int32 {
 }
 
 func (c *cluster) describe() (*kmsg.MetadataResponse, error) {
-	metadata := &kmsg.MetadataResponse{Topics: make([]kmsg.MetadataResponseTopic, 1)}
+	metadata := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{
+		{Topic: new(topicname.Offsets)},
+		{Topic: new("offline"), Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: NoLeader}}},
+	}}
 	for i, state := range c.brokers {
 		if state != unregistered {
 			metadata.Brokers = append(metadata.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(i)})

@@ -66,6 +66,7 @@ func TestSecuredClusters(t *testing.T) {
 	writeBatches(from, "t", "b")
 	awaitValues(to, "t", "a b")
 	to.AwaitCommitted("g", "t", 1)
+	fixture.Lacks(t, from.Output("clients --failing"), "__consumer_offsets") // a denial in every sync would raise an alert
 	to.Await("acls --list", "User:copied")
 	from.Succeeds("acls --remove --force --allow-principal User:copied --allow-principal User:both --operation Write --topic t")
 	to.Eventually(func() error {
