@@ -3,14 +3,10 @@ package registry
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"sync/atomic"
 
-	"barnabas/internal/config"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/registry/catalog"
-	"barnabas/internal/schema"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -20,24 +16,24 @@ import (
 // that the topic checks, and is made again in the rare case that this has mattered and was wrong.
 func (r *Registry) protectingValidation(run runFunc, route *route) runFunc {
 	return func(ctx context.Context, op operation) (any, error) {
-		var rejected atomic.Pointer[string] // the subject; a write may decide again on another goroutine
+		var rejected atomic.Pointer[catalog.Unusable] // a write may decide again on another goroutine
 		strict := op
 		strict.decide = func(q *catalog.Request) (any, error) {
 			rejected.Store(nil)
-			q.RejectsUnusable = func(subject string) bool {
-				rejected.Store(&subject)
+			q.RejectsUnusable = func(unusable catalog.Unusable) bool {
+				rejected.Store(&unusable)
 				return true
 			}
 			return op.decide(q)
 		}
 
 		response, rejection := run(ctx, strict)
-		subject := rejected.Load()
-		if subject == nil {
+		unusable := rejected.Load()
+		if unusable == nil {
 			return response, rejection
 		}
 
-		switch checks, err := r.checksPayloadsBy(ctx, *subject); {
+		switch checks, err := r.checksPayloadsBy(ctx, *unusable); {
 		case err != nil:
 			return nil, catalog.Errorf(catalog.Timeout, "Brokers cannot validate by this schema, and cannot find out whether a topic needs that: %v", err)
 		case checks:
@@ -46,15 +42,15 @@ func (r *Registry) protectingValidation(run runFunc, route *route) runFunc {
 
 		response, err := run(ctx, op)
 		if err == nil && route.changes() {
-			r.o.Logger.Warn("registered a schema by which brokers cannot validate payloads", "subject", *subject)
+			r.o.Logger.Warn("registered a schema by which brokers cannot validate payloads", "subject", unusable.Subject)
 		}
 		return response, err
 	}
 }
 
 // checksPayloadsBy reports whether the topic after which a subject is named checks payloads by it, in any context.
-func (r *Registry) checksPayloadsBy(ctx context.Context, subject string) (bool, error) {
-	topic := schema.TopicOfSubject(subject)
+func (r *Registry) checksPayloadsBy(ctx context.Context, unusable catalog.Unusable) (bool, error) {
+	topic := unusable.Topic()
 	if !topicname.IsLegal(topic) {
 		return false, nil
 	}
@@ -74,10 +70,5 @@ func (r *Registry) checksPayloadsBy(ctx context.Context, subject string) (bool, 
 	// Brokers apply what is valid among the configs, and so does this.
 	overrides, _ := znode.DecodeConfig(data)
 	applied, _ := r.o.Config.Load().Topic(overrides)
-	if applied.Schemas == nil || applied.Schemas.Level == config.LevelID {
-		return false, nil
-	}
-
-	isSubject := func(name string) bool { return strings.HasSuffix(subject, name) }
-	return slices.ContainsFunc(catalog.TopicSubjects(topic, applied.Schemas), isSubject), nil
+	return unusable.IsNeededBy(applied.Schemas), nil
 }
