@@ -61,7 +61,8 @@ type Step struct {
 	// The fields below are the step's arguments. Each action uses some of them.
 	at        spec.Position
 	topic     spec.Topic
-	had       int // the topic's partitions before the step
+	had       int               // the topic's partitions before the step
+	before    map[string]string // the owner's own properties before the step
 	set       spec.Config
 	unset     []string
 	entity    spec.Entity
@@ -178,6 +179,7 @@ func (p *planner) addChange(step Step, current map[string]string) {
 	}
 	if len(changes) > 0 {
 		step.Detail = strings.Join(changes, ", ")
+		step.before = current
 		p.Steps = append(p.Steps, step)
 	}
 }

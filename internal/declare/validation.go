@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation/topics"
 )
 
 // beforeValidationIsOn returns the steps as brokers can check them now. If the plan itself turns schema
@@ -32,4 +33,9 @@ func beforeValidationIsOn(steps []Step) []Step {
 // TurnsValidationOn reports whether the defaults of brokers let topics validate schemas.
 func TurnsValidationOn(defaults spec.Config) bool {
 	return strings.EqualFold(defaults.Values()[config.SchemaValidationKey], "true")
+}
+
+// ConfigChange returns what a step of [CreateTopic] or [ConfigureTopic] does to the topic's configs.
+func (s Step) ConfigChange() topics.ConfigChange {
+	return topics.ConfigChange{Current: topics.ConfigsOf(s.before), Set: s.set.Values(), Remove: s.unset}
 }

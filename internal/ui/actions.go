@@ -75,6 +75,7 @@ type topicCreation struct {
 }
 
 func createTopic(r *request, in topicCreation) (string, error) {
+	overrides := map[string]string{}
 	for key, text := range in.Configs {
 		if text == nil {
 			continue
@@ -84,6 +85,7 @@ func createTopic(r *request, in topicCreation) (string, error) {
 			return "", err
 		}
 		in.Configs[key] = &value
+		overrides[key] = value
 	}
 
 	spec := topics.Spec{
@@ -92,7 +94,10 @@ func createTopic(r *request, in topicCreation) (string, error) {
 		Replicas:   *cmp.Or(in.Replicas, new(int16(topics.Default))),
 		Configs:    in.Configs,
 	}
-	return "Created topic " + in.Name + ".", topics.Create(r.ctx, r.kafka, spec, false)
+	if err := topics.Create(r.ctx, r.kafka, spec, false); err != nil {
+		return "", err
+	}
+	return "Created topic " + in.Name + "." + r.schemaWarnings(in.Name, topics.ConfigChange{Set: overrides}), nil
 }
 
 // topicDeletion names a topic to delete or to empty.

@@ -114,5 +114,10 @@ func alterConfig(r *request, in configChange) (string, error) {
 	if err != nil && kind == kmsg.ConfigResourceTypeBroker {
 		err = r.brokerError(in.Name, err)
 	}
-	return "Updated " + in.Key + ".", err
+
+	message := "Updated " + in.Key + "."
+	if err == nil && kind == kmsg.ConfigResourceTypeTopic {
+		message += r.schemaWarnings(in.Name, topics.ConfigChange{Set: change.Set, Remove: change.Remove})
+	}
+	return message, err
 }

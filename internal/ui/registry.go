@@ -27,11 +27,16 @@ type foundRegistry struct {
 }
 
 // registry returns the configured registry, or else the cluster's own, or nil.
-func (r *request) registry() (registry *schema.Registry, err error) {
-	id := r.identity
-	if id.registry != nil {
-		return id.registry, nil
+func (r *request) registry() (*schema.Registry, error) {
+	if r.identity.registry != nil {
+		return r.identity.registry, nil
 	}
+	return r.ownRegistry()
+}
+
+// ownRegistry returns the registry that the brokers serve, or nil.
+func (r *request) ownRegistry() (registry *schema.Registry, err error) {
+	id := r.identity
 	err = id.found.busy.Do(r.ctx, func() error {
 		if time.Now().After(id.found.expires) {
 			var found *schema.Registry

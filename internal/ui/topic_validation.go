@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/topics"
 )
 
 var validationKeys = []string{config.ValidateKeysKey, config.ValidateValuesKey, config.ValidationLevelKey, config.ValidationActionKey}
@@ -37,4 +38,25 @@ func (r *request) takesPlainJSON(t topicMetadata, side string) bool {
 
 	v := row.Validation
 	return v != nil && v.Level == config.LevelJSON && (side == "key" && v.Keys || side == "value" && v.Values)
+}
+
+// schemaWarnings returns sentences for the message of a change, if a topic now validates by a schema that is missing or unusable.
+func (r *request) schemaWarnings(topic string, change topics.ConfigChange) (text string) {
+	if !change.AffectsValidation() {
+		return ""
+	}
+
+	// A broker that does not have the change yet will do, since the check applies it.
+	r, cancel := r.detail()
+	defer cancel()
+	change.Current = topics.ConfigsOf(topics.KnownConfigs(r.ctx, r.anyBroker(), []string{topic})[topic])
+
+	warnings, err := topics.SchemaCheck{Registry: r.ownRegistry}.Warnings(r.ctx, topic, change)
+	if err != nil {
+		warnings = append(warnings, "the topic's schemas could not be checked: "+err.Error())
+	}
+	for _, warning := range warnings {
+		text += " Warning: " + warning
+	}
+	return text
 }

@@ -35,4 +35,10 @@ func TestATopicThatValidatesShowsThatAndGivesItsReason(t *testing.T) {
 	}
 	post(t, s, "produce", request(`{"amount":1}`, false), http.StatusOK, "at offset 0")
 	post(t, s, "produce", request(`{}`, true), http.StatusBadRequest, "missing properties")
+
+	const creation = `{"name":"bare","configs":{"confluent.value.schema.validation":"true"}}`
+	post(t, s, "create-topic", creation, http.StatusOK, "Warning: subject bare-value has no schema")
+	const change = `{"kind":"topic","name":%q,"key":%q,"value":%q}`
+	post(t, s, "alter-config", fmt.Sprintf(change, "plain", config.ValidateKeysKey, "true"), http.StatusOK, "Warning: subject plain-key has no schema")
+	post(t, s, "alter-config", fmt.Sprintf(change, "hooks", config.ValidationActionKey, "warn"), http.StatusOK, `action."`)
 }

@@ -10,9 +10,11 @@ import (
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/configs"
 	"barnabas/internal/tool/topic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // ApplyCommand brings a cluster to what files declare. Kafka has no counterpart.
@@ -133,7 +135,24 @@ func runApply(c *cli.Call) error {
 	}
 
 	topic.WarnOfReaders(c, target.kafka, growthsOf(result.Steps))
+	result.warnOfSchemas(c, target.kafka)
 	return result.print(c, err)
+}
+
+// warnOfSchemas comes after the steps, because they may register the schemas.
+func (a applied) warnOfSchemas(c *cli.Call, k *kgo.Client) {
+	schemas := configs.SchemaWarner{Call: c, Client: k}
+	for _, step := range a.Steps {
+		if a.DryRun && step.Action == declare.RegisterSchema {
+			schemas.Planned = append(schemas.Planned, step.Name)
+		}
+	}
+
+	for _, step := range a.Steps {
+		if step.Action == declare.CreateTopic || step.Action == declare.ConfigureTopic {
+			schemas.Check(step.Name, step.ConfigChange())
+		}
+	}
 }
 
 func growthsOf(steps []declare.Step) (growths []groups.Growth) {

@@ -161,9 +161,10 @@ func planAlterations(c *cli.Call, client *kgo.Client, list []entity, change Chan
 	if list[0].kind == "topics" {
 		SuggestTopicKeys(c, change.set)
 		segments := SegmentWarner{Call: c, Client: client}
+		schemas := SchemaWarner{Call: c, Client: client}
 		for _, one := range plan {
 			segments.Check(one.name, one.ConfigChange)
-			WarnOfSchemas(c, client, one.name, one.ConfigChange)
+			schemas.Check(one.name, one.ConfigChange)
 		}
 	}
 

@@ -31,13 +31,14 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 		overrides[key] = *value
 	}
 	segments := configs.SegmentWarner{Call: c, Client: k}
+	schemas := configs.SchemaWarner{Call: c, Client: k}
 
 	return createEach(c, func(name string) (bool, error) {
 		spec.Name = name
 		err := topics.Create(c.Context, k, spec, c.DryRun())
 		if err == nil {
 			segments.Check(name, topics.ConfigChange{Set: overrides})
-			configs.WarnOfSchemas(c, k, name, topics.ConfigChange{Set: overrides})
+			schemas.Check(name, topics.ConfigChange{Set: overrides})
 		}
 
 		switch {

@@ -55,10 +55,37 @@ func TestAnUnusableSchemaIsRejectedWhereItMattersAndNamedOtherwise(t *testing.T)
 	c.AwaitGone("status", "schema-unusable")
 	expectVerdict(t, c.User, "hooks", `1`, kerr.InvalidRecord)
 
+	c.CreateTopic("mixed", 1, validatesValues, "schema.validation.level=payload",
+		"confluent.value.subject.name.strategy=io.confluent.kafka.serializers.subject.TopicRecordNameStrategy")
+	titled := schemaFile(t, `{"title":"Paid","pattern":"("}`)
+	c.Fails("schemas register mixed-Paid -f "+titled, "topic mixed checks payloads")
+	c.Succeeds("schemas register checked-Paid -f "+titled, "Warning: brokers cannot validate payloads")
+
 	// An import is never rejected.
 	registryOf(t, c).run(`
 		PUT /mode/checked-value {"mode":"IMPORT"} => {}
 		POST /subjects/checked-value/versions {"id":70,"schemaType":"JSON","schema":` + quote(`{"pattern":"["}`) + `} => {"id":70}`)
+}
+
+func TestApplyWarnsOfAMissingSchemaUnlessItRegistersOne(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.WithRegistry(), fixture.With("schema.validation.enable=true"))
+	c.CreateTopic("changed", 1, validatesValues)
+	file := filepath.Join(t.TempDir(), "cluster.yaml")
+	must(t, os.WriteFile(file, []byte(`
+topics:
+  - {name: bare, partitions: 1, config: {confluent.value.schema.validation: true}}
+  - {name: changed, partitions: 1, config: {schema.validation.level: payload}}
+  - {name: whole, partitions: 1, config: {confluent.value.schema.validation: true}}
+schemas:
+  - {subject: whole-value, schema: '"string"'}
+`), 0o600))
+
+	for _, option := range []string{" --dry-run", ""} {
+		output := c.Succeeds("apply "+file+option, "subject bare-value has no schema", "subject changed-value has no schema")
+		fixture.Lacks(t, output, "whole-value has no schema")
+	}
+	fixture.Lacks(t, c.Succeeds("apply "+file), "Warning")
 }
 
 func TestInvalidLinesAreNamedAmongMany(t *testing.T) {

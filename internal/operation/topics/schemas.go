@@ -1,0 +1,100 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"barnabas/internal/config"
+	"barnabas/internal/registry/catalog"
+	"barnabas/internal/schema"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// AffectsValidation reports whether a change sets or removes a config of schema validation.
+func (c ConfigChange) AffectsValidation() bool {
+	changed := slices.AppendSeq(slices.Clone(c.Remove), maps.Keys(c.Set))
+	return slices.ContainsFunc(changed, config.IsSchemaKey)
+}
+
+// SchemaCheck finds the subjects whose schema is missing or unusable. That is no reason to reject a change,
+// because a serializer may register the schema with its first record.
+type SchemaCheck struct {
+	// Registry returns the cluster's own registry, which is the one that brokers validate by, or nil.
+	Registry func() (*schema.Registry, error)
+	// Planned are subjects that are about to get a schema.
+	Planned []string
+}
+
+// Warnings is about the subjects by which a change makes a topic validate. An error may come with warnings.
+func (s SchemaCheck) Warnings(ctx context.Context, topic string, change ConfigChange) (warnings []string, err error) {
+	if !change.AffectsValidation() {
+		return nil, nil
+	}
+	rules := change.rulesAfter()
+	if rules == nil {
+		return nil, nil
+	}
+
+	warnf := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+	for _, subject := range catalog.TopicSubjects(topic, rules) {
+		if slices.Contains(s.Planned, subject) {
+			continue
+		}
+
+		switch latest, err := s.latest(ctx, subject); {
+		case errors.Is(err, schema.ErrNotFound):
+			warnf("subject %s has no schema, so no record of topic %s passes validation until one is registered.", subject, topic)
+		case err != nil:
+			return warnings, err
+		case rules.Level == config.LevelJSON && latest.Format() != schema.JSON:
+			warnf("subject %s has no JSON Schema, so no record of topic %s passes the level json.", subject, topic)
+		case rules.Level != config.LevelID:
+			if _, err := latest.Compile(); err != nil {
+				warnf("brokers cannot use the latest schema of subject %s, so topic %s cannot validate by it: %v", subject, topic, err)
+			}
+		}
+	}
+	return warnings, nil
+}
+
+func (s SchemaCheck) latest(ctx context.Context, subject string) (*schema.Schema, error) {
+	registry, err := s.Registry()
+	if err != nil {
+		return nil, err
+	}
+	if registry == nil {
+		return nil, errors.New("no broker serves a schema registry")
+	}
+	return registry.Latest(ctx, subject)
+}
+
+// rulesAfter returns what a topic validates after the change, or nil.
+func (c ConfigChange) rulesAfter() *config.SchemaRules {
+	overrides := map[string]string{}
+	for _, current := range c.Current {
+		if current.Value != nil && !slices.Contains(c.Remove, current.Key) {
+			overrides[current.Key] = *current.Value
+		}
+	}
+	maps.Copy(overrides, c.Set)
+	maps.DeleteFunc(overrides, func(key, _ string) bool { return !config.IsSchemaKey(key) })
+
+	broker, err := config.NewBroker(map[string]string{config.SchemaValidationKey: "true"})
+	if err != nil {
+		return nil
+	}
+	topic, _ := broker.Topic(overrides) // the brokers report an invalid value
+	return topic.Schemas
+}
+
+// ConfigsOf returns values in the form of [ConfigChange.Current], without synonyms.
+func ConfigsOf(values map[string]string) (configs []kadm.Config) {
+	for key, value := range values {
+		configs = append(configs, kadm.Config{Key: key, Value: &value})
+	}
+	return configs
+}
