@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"math"
+
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/producerstate"
 )
@@ -54,6 +56,18 @@ func (l *Log) HasBatch(b record.Batch) bool {
 		}
 		l.backfillLocked() // as in appendLocked
 	}
+}
+
+// IsNextBatch reports whether a client's batch directly follows the last one that the log has of its producer.
+func (l *Log) IsNextBatch(b record.Batch) bool {
+	if l.ready() != nil {
+		return false
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last, known := l.mu.producers.DescribeOne(b.ProducerID())
+	return known && last.Epoch == b.ProducerEpoch() && (last.LastSequence+1)&math.MaxInt32 == b.BaseSequence()
 }
 
 // AwaitVerification notes a batch whose transaction or schemas are yet to be verified. If the log does not

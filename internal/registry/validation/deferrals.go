@@ -12,7 +12,7 @@ import (
 const (
 	maxDeferrals = 16384
 
-	// A deferred batch may never come back, as when another leader has stored it. It is given up once it has held back
+	// A deferred batch may never come back, as when its producer drops it. It is given up once it has held back
 	// more batches than a producer has in flight, and for longer than a producer pauses before a retry.
 	// Time alone would not do, because a broker's pause could end it between two batches that were sent together.
 	maxHeldBack    = 8

@@ -100,9 +100,15 @@ func (b *troubledBroker) isStored(batch record.Batch) bool {
 	return batch.BaseSequence() < b.mu.next[sessionOf(batch)]
 }
 
+func (b *troubledBroker) isNext(batch record.Batch) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return batch.BaseSequence() == b.mu.next[sessionOf(batch)]
+}
+
 func (b *troubledBroker) produce(batch record.Batch) *record.Error {
 	b.pause()
-	if _, _, e := b.validator.Check(partitionOf("json"), values(config.LevelJSON), batch, time.Now(), b.isStored); e != nil {
+	if _, _, e := b.validator.Check(partitionOf("json"), values(config.LevelJSON), batch, time.Now(), b.isStored, b.isNext); e != nil {
 		return e
 	}
 
@@ -225,7 +231,7 @@ func TestARetryResumesUnlessTheRulesHaveChanged(t *testing.T) {
 		large := `"` + strings.Repeat("a", 70_000) + `"`
 		batch := batchOf(t, record.None, nil, large, large, large)
 		attempt := func(rules *config.SchemaRules) wire.Code {
-			_, _, e := v.Check(partitionOf("json"), rules, batch, time.Now(), isNew)
+			_, _, e := v.Check(partitionOf("json"), rules, batch, time.Now(), isNew, isNew)
 			return codeOf(e)
 		}
 
@@ -251,7 +257,7 @@ func TestADeferredBatchThatNeverComesBackIsGivenUp(t *testing.T) {
 			builder := record.NewBuilder(record.BatchOptions{Producer: &record.Producer{ID: 1, Sequence: sequence}})
 			builder.Append(1, nil, []byte(framed(schemaID, "")))
 			batch, _ := builder.Build() // it fails only for an unknown codec
-			_, _, e := v.Check(partitionOf("avro"), values(config.LevelID), batch, time.Now(), isNew)
+			_, _, e := v.Check(partitionOf("avro"), values(config.LevelID), batch, time.Now(), isNew, isNew)
 			return codeOf(e)
 		}
 

@@ -3,12 +3,14 @@
 package registry
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
@@ -65,6 +67,28 @@ func TestAnUnusableSchemaIsRejectedWhereItMattersAndNamedOtherwise(t *testing.T)
 	registryOf(t, c).run(`
 		PUT /mode/checked-value {"mode":"IMPORT"} => {}
 		POST /subjects/checked-value/versions {"id":70,"schemaType":"JSON","schema":` + quote(`{"pattern":"["}`) + `} => {"id":70}`)
+}
+
+func TestADeferredBatchThatIsStoredWithoutACheckHoldsNoOtherBack(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.WithRegistry(), fixture.With("schema.validation.enable=true"))
+	c.Run("schemas register hooks-value -f " + schemaFile(t, `{"type":"string","pattern":"("}`))
+	c.CreateTopic("hooks", 1, strings.Fields(validatesJSON)...)
+
+	producer := c.Client(kgo.ClientID("shop"), kgo.MetadataMinAge(100*time.Millisecond))
+	stored := make(chan error, 1)
+	producer.Produce(t.Context(), &kgo.Record{Topic: "hooks", Value: []byte(`"a"`)}, func(_ *kgo.Record, err error) { stored <- err })
+	c.Await("why --topic hooks", "had to retry records")
+	c.Run("configs set --topic hooks confluent.value.schema.validation=false")
+	must(t, <-stored)
+
+	c.Run("schemas register hooks-value -f " + schemaFile(t, `{"type":"string"}`))
+	c.Run("configs set --topic hooks " + validatesValues)
+	expectVerdict(t, c.User, "hooks", `1`, kerr.InvalidRecord)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // half of the time for which a deferral is kept
+	defer cancel()
+	must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: "hooks", Value: []byte(`"a"`)}).FirstErr())
 }
 
 func TestApplyWarnsOfAMissingSchemaUnlessItRegistersOne(t *testing.T) {
