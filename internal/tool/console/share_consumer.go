@@ -216,6 +216,9 @@ func (o *shareConsumer) checkGroup(c *cli.Call, k *kgo.Client) error {
 func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 	out := bufio.NewWriterSize(c.RawOut(), 1<<16)
 	topic := newSubscription(k, &consoleConsumer{topic: c.Args.Text("topic"), props: o.props})
+	if o.worker != nil {
+		topic.take = awaitJob
+	}
 	consuming, stop := context.WithCancel(c.Context)
 	defer stop()
 	topic.lookUpInBackground(consuming)
@@ -226,9 +229,6 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 			poll, cancel = context.WithDeadline(c.Context, last.Add(o.timeout))
 		}
 		topic.limit = int(max(0, o.most-o.count))
-		if o.worker != nil {
-			topic.limit = 1 // the next poll would accept a job that has not run
-		}
 		fetches := topic.poll(poll)
 		cancel()
 

@@ -9,13 +9,22 @@ import (
 
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// maxRenewInterval also keeps the connection from being closed as idle, which would end its locks.
-const maxRenewInterval = 5 * time.Second
+const (
+	// maxRenewInterval also keeps the connection from being closed as idle, which would end its locks.
+	maxRenewInterval = 5 * time.Second
+	// fetchWait is the least that the client allows. It asks one broker at a time, so each job
+	// waits that long for every broker that has none.
+	fetchWait = 10 * time.Millisecond
+	// A worker that has had no job for idleAfter pauses for idlePause between its fetches.
+	idleAfter = time.Second
+	idlePause = 100 * time.Millisecond
+)
 
 // shareWorker runs the command of --exec for one job of a queue at a time.
 type shareWorker struct {
@@ -56,9 +65,20 @@ func newShareWorker(c *cli.Call, client map[string]string) (*shareWorker, error)
 
 // options make the client lock single jobs, since a crash costs each locked job an attempt.
 func (w *shareWorker) options() []kgo.Opt {
-	return []kgo.Opt{
-		kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.WithHooks(w),
-		kgo.FetchMaxWait(100 * time.Millisecond), // the client then asks one broker at a time
+	return []kgo.Opt{kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.WithHooks(w), kgo.FetchMaxWait(fetchWait)}
+}
+
+// awaitJob polls for one job, since the next poll would accept another that has not run.
+// The client fetches only during a poll, so the pauses spare the brokers the requests of an idle worker.
+func awaitJob(ctx context.Context, k *kgo.Client) kgo.Fetches {
+	for limit := idleAfter; ; limit = fetchWait {
+		poll, cancel := context.WithTimeout(ctx, limit)
+		fetches := k.PollRecords(poll, 1)
+		cancel()
+		if ctx.Err() != nil || !errors.Is(fetches.Err0(), context.DeadlineExceeded) || fetches.NumRecords() > 0 {
+			return fetches
+		}
+		pacing.Sleep(ctx, idlePause) // the next poll reports the end of ctx
 	}
 }
 
@@ -72,6 +92,11 @@ func (w *shareWorker) OnFetchRecordBuffered(r *kgo.Record) {
 // must stop, because the fault is not this job's and would use up the attempts of all others.
 func (w *shareWorker) work(c *cli.Call, k *kgo.Client, r *kgo.Record) error {
 	ctx := context.WithoutCancel(c.Context) // a signal lets the job end
+
+	// The last job's result went with the fetch only if this job is from the same broker.
+	// Otherwise a crash in this job would make that one run again.
+	w.flush(ctx, k)
+
 	result := make(chan error, 1)
 	go func() { result <- w.decodeAndRun(ctx, c, records.Record{Record: r}) }() // renewUntil waits for it
 
@@ -102,24 +127,31 @@ func (w *shareWorker) decodeAndRun(ctx context.Context, c *cli.Call, r records.R
 
 // renewUntil keeps the locks of a running job and of the one behind it, until the job has a result.
 func (w *shareWorker) renewUntil(ctx context.Context, k *kgo.Client, running *kgo.Record, result <-chan error) error {
-	interval := maxRenewInterval
-	if last := w.fetched.Load(); last != nil {
-		interval = last.renewInterval
-	}
-
 	for {
 		select {
 		case err := <-result:
 			return err
-		case <-time.After(interval):
+		case <-time.After(w.renewInterval()):
 		}
 
 		running.Ack(kgo.AckRenew)
 		if last := w.fetched.Load(); last != nil && last.record != running {
 			last.record.Ack(kgo.AckRenew)
 		}
-		flush, cancel := context.WithTimeout(ctx, interval)
-		_ = k.FlushAcks(flush) // the client's callback reports a renewal that failed
-		cancel()
+		w.flush(ctx, k)
 	}
+}
+
+// flush sends the pending acknowledgements, but does not wait so long that a lock expires.
+func (w *shareWorker) flush(ctx context.Context, k *kgo.Client) {
+	ctx, cancel := context.WithTimeout(ctx, w.renewInterval())
+	defer cancel()
+	_ = k.FlushAcks(ctx) // the client's callback reports those that failed
+}
+
+func (w *shareWorker) renewInterval() time.Duration {
+	if last := w.fetched.Load(); last != nil {
+		return last.renewInterval
+	}
+	return maxRenewInterval
 }

@@ -25,6 +25,8 @@ type subscription struct {
 	*consoleConsumer
 	client *kgo.Client
 	limit  int // of the records of one poll; 0 is none
+	// take, if set, polls the client, and limit is ignored.
+	take func(context.Context, *kgo.Client) kgo.Fetches
 
 	due      time.Time               // of the next refresh; zero if none is needed
 	current  map[string]kadm.TopicID // of the topics being consumed
@@ -82,7 +84,13 @@ func (s *subscription) poll(ctx context.Context) kgo.Fetches {
 		ctx, cancel = context.WithDeadline(ctx, s.due)
 		defer cancel()
 	}
-	fetches := s.client.PollRecords(ctx, s.limit)
+
+	var fetches kgo.Fetches
+	if s.take != nil {
+		fetches = s.take(ctx, s.client)
+	} else {
+		fetches = s.client.PollRecords(ctx, s.limit)
+	}
 	fetches.EachError(func(_ string, _ int32, err error) {
 		if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.InconsistentTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 			s.refreshWithin(missingInterval)

@@ -118,6 +118,27 @@ func TestExec(t *testing.T) {
 	}
 }
 
+// startSpreadQueue returns a queue that has one partition on each of three brokers.
+func startSpreadQueue(t testing.TB) *workshop {
+	c := fixture.Start(t, 3, fixture.With("offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"))
+	w := &workshop{User: c.In(t), t: t, name: "spread", dir: t.TempDir(), isQueue: true}
+	w.CreateTopic(w.name, 3)
+	w.Run("share-groups create spread --topic spread --backoff 1ms")
+	return w
+}
+
+func TestACrashRepeatsNoJobThatAnotherBrokerGave(t *testing.T) {
+	t.Parallel()
+	w := startSpreadQueue(t)
+	for partition := range int32(3) {
+		w.Send(w.Client(), w.name, partition, "key=job")
+	}
+
+	p := real.Start(t, "worker", w.worker(logValue+`; [ $(wc -l <log) -lt 3 ] || kill -9 $PPID`, ""))
+	p.Wait(time.Minute)
+	w.Await("share-groups describe spread", "Waiting: 1. In flight: 0.")
+}
+
 func rejectPipes(t *testing.T, u fixture.User) {
 	w := newWorkshop(t, u, "piped", true, "--backoff 1ms")
 	w.fill(3)
@@ -368,4 +389,11 @@ func BenchmarkExec(b *testing.B) {
 			}
 		})
 	}
+	b.Run("queue with jobs on one of three brokers", func(b *testing.B) {
+		w := startSpreadQueue(b)
+		for b.Loop() {
+			w.fill(jobs)
+			measure(b, w.worker("true", fmt.Sprint("-n ", jobs)))
+		}
+	})
 }
