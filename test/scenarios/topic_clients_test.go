@@ -103,6 +103,10 @@ func TestATopicsClientsAreListedOnlyForThoseWhoMayDescribeIt(t *testing.T) {
 		t.Errorf("the row %q has %d times of use, want those of the write and the read", row, got)
 	}
 
+	// So is a run that finds no record.
+	c.Run("consume orders --since 2100-01-01")
+	c.Succeeds("clients --topic orders", "barnabas-consume")
+
 	// Any topic may be the one that a hidden group subscribes to.
 	c.Client(kgo.ConsumerGroup("accounting"), kgo.ConsumeTopics("salaries"))
 	fixture.Lacks(t, billing.Await("clients --unused-topics 1s", "Unknown for orders", "may not describe it"), "salaries")

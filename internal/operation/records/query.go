@@ -17,8 +17,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// pollInterval is the pause before a retry, and between two looks at a followed topic.
-const pollInterval = 200 * time.Millisecond
+const (
+	// pollInterval is the pause before a retry, and between two looks at a followed topic.
+	pollInterval = 200 * time.Millisecond
+	// useInterval is the pause between the fetches that only show a use, and useTimeout limits each.
+	useInterval = 10 * time.Second
+	useTimeout  = 2 * time.Second
+)
 
 // Query selects records of a topic, up to its ends at the time that the query begins. With
 // CommittedOnly those are the last stable offsets.
@@ -37,6 +42,8 @@ type Query struct {
 	Patience time.Duration
 	// Turn is that of [Reader].
 	Turn semaphore.Semaphore
+	// ShowsUse makes the query fetch even if there is nothing to read, since brokers count only a fetch as a use of the topic.
+	ShowsUse bool
 
 	// Resume has the offsets at which some partitions go on. It excludes Offsets, Last and Since.
 	Resume map[int32]int64
@@ -68,6 +75,7 @@ type run struct {
 	next        map[int32]int64 // where following resumes
 	read, total int64
 	warned      map[string]bool
+	fetchedAt   time.Time // zero before the first fetch
 
 	lacksTimestamps bool // the sink has been warned of a record without one
 	lacksDeleted    bool // the sink has been warned of records that were deleted before they were read
@@ -107,6 +115,7 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 	}
 	if err == nil {
 		r.probeSkipped(ctx, logs)
+		r.showUse(ctx, logs)
 	}
 
 	r.warnOfFilter()
@@ -262,7 +271,22 @@ func (r *run) sendNew(ctx context.Context) error {
 		}
 		pending = cmp.Or(pending, err)
 	}
+	r.showUse(ctx, logs)
 	return pending
+}
+
+// showUse fetches at the end of one log, unless the query has fetched lately.
+func (r *run) showUse(ctx context.Context, logs []partitionLog) {
+	i := slices.IndexFunc(logs, func(l partitionLog) bool { return l.err == nil })
+	if !r.ShowsUse || i < 0 || time.Since(r.fetchedAt) < useInterval {
+		return
+	}
+	r.fetchedAt = time.Now()
+
+	ctx, cancel := context.WithTimeout(ctx, useTimeout)
+	defer cancel()
+	end := Span{Topic: r.Topic, Partition: logs[i].Partition, Leader: r.leaders[logs[i].Partition], From: logs[i].highWatermark}
+	_, _ = Reader{Client: r.client}.fetchPartition(ctx, end, readCommitted, 0) // the result of the query does not depend on it
 }
 
 // unsearched returns an error if the filter has rejected records because their schemas were unavailable.

@@ -182,6 +182,7 @@ func (r *run) fetch(ctx context.Context, s Span, visit func(Record) bool) (next 
 	visit = r.checkingTimestamps(visit)
 	for start := time.Now(); ; {
 		s.Leader = r.leaders[s.Partition]
+		r.fetchedAt = time.Now()
 		next, err = Reader{Client: r.client, PastStable: !r.CommittedOnly, Turn: r.Turn}.Fetch(ctx, s, visit)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			next, err = r.skipDeleted(ctx, s)

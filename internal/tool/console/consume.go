@@ -194,6 +194,7 @@ func runConsume(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	query.ShowsUse = true
 	if strings.ContainsAny(a.Text("where"), "=<>") && !query.Filter.HasConditions() {
 		c.Warnf("--where is not of the form FIELD = VALUE, so it is searched for as text. A value with spaces needs quotes.")
 	}
