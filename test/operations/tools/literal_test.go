@@ -51,6 +51,20 @@ func TestKafkasScriptsDoOnlyWhatTheyAreAsked(t *testing.T) {
 	c.Succeeds("topics describe orders-v1", "PartitionCount: 1")
 }
 
+func TestALinkTakesATopicsNameLiterally(t *testing.T) {
+	t.Parallel()
+	source, standby := fixture.Start(t, 1), fixture.Start(t, 1)
+	for _, topic := range []string{"orders.v1", "orders-v1", "refunds.v1", "refunds-v1"} {
+		source.CreateTopic(topic, 1)
+	}
+
+	standby.Run("mirror create --name link --topics orders.v1 --source " + source.Bootstrap)
+	standby.Await("mirror status", "orders.v1")
+	standby.Run("mirror update --name link --topics orders.v1,refunds.v1")
+	standby.Await("mirror status", `(pattern orders\.v1|refunds\.v1)`, "refunds.v1")
+	fixture.Lacks(t, standby.Run("topics list"), "-v1")
+}
+
 func TestAPastedCommandTakesAGroupsNameLiterally(t *testing.T) {
 	t.Parallel()
 	const name = "night jobs;touch made;true"
