@@ -163,6 +163,7 @@ func TestTheExampleInAUsageErrorKeepsItsSettings(t *testing.T) {
 	for line, want := range map[string]string{
 		"topics delete scratch":    "topics delete TOPIC --profile live",
 		"topics alter scratch":     "topics alter TOPIC -c retention.ms=30d --profile live",
+		"topics delete-key a b":    "topics delete-key TOPIC KEY --if-exists --profile live",
 		"console-consumer scratch": "console-consumer TOPIC --from-beginning -n 2 --profile live",
 		"decommission 7 --execute": "decommission execute BROKER --throttle 50000000 --profile live",
 		"export":                   "export > FILE --profile live",

@@ -74,6 +74,8 @@ func (c *Command) withPlaceholders(example string, action *Action) string {
 		case previous == "<" || previous == ">":
 			words[i] = "FILE"
 		case strings.HasPrefix(word, "-") || strings.ContainsAny(word, "<>=") || c.Action(word) != nil:
+		case action.Second != "" && uses[upperCaseWord.FindString(action.Operands)] > 0:
+			words[i] = strings.ToUpper(action.Second)
 		default:
 			words[i] = cmp.Or(upperCaseWord.FindString(action.Operands), "NAME")
 		}

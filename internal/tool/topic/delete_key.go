@@ -101,8 +101,16 @@ func (d *keyDeletion) checkTopic() (err error) {
 
 	return cli.Errorf("Topic %s is not compacted, so a tombstone would delete nothing. Its records leave only by retention, or with all earlier ones.\n"+
 		"To find the key's offsets for delete-records: %s\nTo keep only the latest record of every key, and then delete this one: %s", d.topic,
-		d.Suggest("consume", d.topic, "--where", "key = "+d.Args.Text("key"), "--verbose"),
+		d.Suggest("consume", d.topic, "--where", keyCondition(d.Args.Text("key")), "--verbose"),
 		d.Suggest("configs", "set", d.topic, "cleanup.policy=compact,delete"))
+}
+
+// keyCondition returns the filter for a key. Without quotes, one that has spaces would be searched for in the values.
+func keyCondition(key string) string {
+	if strings.Contains(key, `"`) {
+		return "key = '" + key + "'"
+	}
+	return `key = "` + key + `"`
 }
 
 func (d *keyDeletion) find(key []byte, props map[string]string) ([]records.KeyPlace, error) {

@@ -97,6 +97,7 @@ func deleteKeysByMistake(t *testing.T, u fixture.User) {
 	} {
 		u.Exits(1, "topics delete-key "+line, want)
 	}
+	u.Exits(1, "topics delete-key events a", `--where 'key = "a"'`)
 	u.Succeeds("topics delete-key empty a --if-exists", "no current value")
 	fixture.Equal(t, u.Read("events", 0), "0:a=1")
 }
