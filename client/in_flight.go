@@ -40,8 +40,6 @@ type inFlightRecord struct {
 	via        *sender
 	createTime int64 // in milliseconds, if dated; deliveryClock overwrites the one in kafka
 
-	partitionLimit int32 // the partition count of a topic that has shrunk; 0 for any other
-
 	// fill sets the first five of these, SendAsync sets cancelable, and the sender sets the last two.
 	hash       int32 // of the key, for ScalaHash
 	partition  int32 // if explicit
@@ -85,14 +83,6 @@ func (s *inFlightRecord) Value(key any) any         { return s.caller.Value(key)
 
 func (s *inFlightRecord) topicPartition() wire.TopicPartition {
 	return wire.TopicPartition{Topic: s.kafka.Topic, Partition: s.kafka.Partition}
-}
-
-// existingPartitions returns how many of the n partitions that kgo offers the record can go to.
-func (s *inFlightRecord) existingPartitions(n int) int {
-	if s.partitionLimit > 0 {
-		return min(n, int(s.partitionLimit))
-	}
-	return n
 }
 
 // batchBytes returns an upper bound of the size of a batch that has only this record.

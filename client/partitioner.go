@@ -175,11 +175,10 @@ func (c *chosenTopic) RequiresConsistency(k *kgo.Record) bool {
 }
 
 func (c *chosenTopic) Partition(k *kgo.Record, n int) int {
-	s := inFlightOf(k)
-	if s.explicit {
+	if s := inFlightOf(k); s.explicit {
 		return int(s.partition)
 	}
-	return c.next.Partition(k, s.existingPartitions(n))
+	return c.next.Partition(k, n)
 }
 
 type chosenBatches struct {
@@ -195,12 +194,8 @@ type chosenBackup struct {
 }
 
 func (c *chosenBackup) PartitionByBackup(k *kgo.Record, n int, iter kgo.TopicBackupIter) int {
-	s := inFlightOf(k)
-	switch {
-	case s.explicit:
+	if s := inFlightOf(k); s.explicit {
 		return int(s.partition)
-	case c.RequiresConsistency(k):
-		n = s.existingPartitions(n) // otherwise iter has n partitions, which all have a leader
 	}
 	return c.backup.PartitionByBackup(k, n, iter)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Producer sends records. It is safe for concurrent use. It goes on after a topic is deleted
-// and recreated, unless it is transactional.
+// and recreated, unless it is transactional, or insists on idempotence and the topic has fewer partitions.
 type Producer struct {
 	config *producerConfig
 
@@ -25,7 +25,7 @@ type Producer struct {
 	callbacks   *callbackQueue
 
 	kafka      *kgo.Client // of the first sender
-	shrunk     shrunkTopics
+	shrunk     shrinkCheck
 	probe      *brokerProbe
 	watchdog   watchdog // runs only for a command
 	unreported unreportedFailures
@@ -94,7 +94,7 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	p.kafka = p.senders[0].batches
 	limits.kafka = p.kafka
 	p.probe = newBrokerProbe(p.kafka)
-	p.shrunk.refreshInterval = c.metadataAge
+	p.shrunk.newSpare = func() (*sender, error) { return newSender(p.ctx, c, true, limits, p.finish) }
 
 	// Native may have changed these settings.
 	p.delivery = p.kafka.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
@@ -150,6 +150,9 @@ var canceledCtx = func() context.Context {
 func (p *Producer) dispatch() {
 	for _, s := range p.senders {
 		_ = s.batches.Flush(canceledCtx)
+	}
+	if spare := p.shrunk.spare.Load(); spare != nil {
+		_ = spare.batches.Flush(canceledCtx)
 	}
 }
 
@@ -223,7 +226,6 @@ func (p *Producer) Close(ctx context.Context) error {
 		_ = p.topics.drained(context.Background()) // the rest is handed to a closed client
 		<-p.pending.barrier()
 		p.pending.stopTimer()
-		p.shrunk.running.Wait()
 		p.probe.running.Wait()
 		p.callbacks.close()
 	})
@@ -238,6 +240,11 @@ func (p *Producer) closeSenders() {
 	p.end()
 	for _, s := range p.senders {
 		s.close()
+	}
+
+	p.shrunk.running.Wait() // a check may be creating the spare
+	if spare := p.shrunk.spare.Load(); spare != nil {
+		spare.close()
 	}
 }
 

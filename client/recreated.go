@@ -4,9 +4,6 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
-
-	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,61 +22,75 @@ func byTopicName() kgo.Opt {
 	return kgo.MaxVersions(versions)
 }
 
-// shrunkTopics knows the topics that were recreated with fewer partitions, since kgo goes on
-// assigning records to those that are gone. Making kgo forget such a topic would restart its
-// sequence numbers, and the broker could then take new records for duplicates. So the partitioner
-// is given the smaller count instead.
+// shrinkCheck notices a topic that was recreated with fewer partitions, since kgo goes on
+// assigning records to those that are gone, until it is made to forget the topic.
 //
-// At most one goroutine checks a failure, and one for each shrunk topic keeps its count current.
-// Producer.Close ends their context, and waits for running.
-type shrunkTopics struct {
-	refreshInterval time.Duration
-	counts          sync.Map // topic to int32
-	checking        atomic.Bool
-	running         sync.WaitGroup
+// At most one goroutine runs a check; Producer.Close waits for it.
+type shrinkCheck struct {
+	busy    atomic.Bool
+	running sync.WaitGroup
+
+	// spare is a second idempotent sender. The goroutine of a check creates it when a topic first needs it.
+	spare    atomic.Pointer[sender]
+	newSpare func() (*sender, error)
 }
 
-// partitionsOf returns the partition count of a topic that has shrunk, and 0 for any other.
-func (s *shrunkTopics) partitionsOf(topic string) int32 {
-	stored, _ := s.counts.Load(topic)
-	count, _ := stored.(int32)
-	return count
-}
-
-// afterFailure checks whether the partition of a record that has failed still exists.
-func (s *shrunkTopics) afterFailure(ctx context.Context, kafka *kgo.Client, topic string, partition int32) {
-	if partition <= 0 || ctx.Err() != nil || !s.checking.CompareAndSwap(false, true) {
+// checkShrunk checks whether the partition of a record that has failed still exists.
+func (p *Producer) checkShrunk(from *sender, topic string, partition int32) {
+	// A command's watchdog leaves an idempotent sender by itself, and a sole one cannot be left.
+	canLeave := !from.idempotent || len(p.senders) > 1 && p.config.command == nil
+	if !canLeave || partition <= 0 || p.ctx.Err() != nil || !p.shrunk.busy.CompareAndSwap(false, true) {
 		return
 	}
-	s.running.Go(func() {
-		defer s.checking.Store(false)
-		count, ok := countPartitions(ctx, kafka, topic)
-		if !ok || partition < count {
-			return
-		}
-		if _, known := s.counts.Swap(topic, count); !known {
-			s.running.Go(func() { s.refresh(ctx, kafka, topic) })
+
+	p.shrunk.running.Go(func() {
+		defer p.shrunk.busy.Store(false)
+		switch {
+		case !isGone(p.ctx, from.batches, topic, partition):
+		case from.idempotent:
+			p.changeSender(from, topic)
+		default:
+			from.forget(topic)
 		}
 	})
 }
 
-// refresh lets a shrunk topic grow again.
-func (s *shrunkTopics) refresh(ctx context.Context, kafka *kgo.Client, topic string) {
-	for pacing.Sleep(ctx, s.refreshInterval) {
-		if count, ok := countPartitions(ctx, kafka, topic); ok {
-			s.counts.Store(topic, count)
-		}
-	}
-}
-
-func countPartitions(ctx context.Context, kafka *kgo.Client, topic string) (count int32, ok bool) {
+func isGone(ctx context.Context, kafka *kgo.Client, topic string, partition int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, topicWait)
 	defer cancel()
 
 	req := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
 	resp, err := req.RequestWith(ctx, kafka)
 	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
-		return 0, false
+		return false
 	}
-	return int32(len(resp.Topics[0].Partitions)), true
+	return int(partition) >= len(resp.Topics[0].Partitions)
+}
+
+// changeSender gives a topic to the other idempotent sender, whose producer id is new to the recreated
+// topic. The one that forgets it would restart its sequence numbers, and the broker could then take new
+// records for duplicates.
+func (p *Producer) changeSender(from *sender, topic string) {
+	to := p.senders[0]
+	if from == to {
+		if to = p.shrunk.spare.Load(); to == nil {
+			var err error
+			if to, err = p.shrunk.newSpare(); err != nil {
+				return // the next record that fails tries again
+			}
+			p.shrunk.spare.Store(to)
+		}
+	}
+	p.topics.move(topic, from, to)
+}
+
+// forget makes kgo forget a topic. Records that are still buffered after a moment fail.
+func (o *sender) forget(topic string) {
+	ctx, cancel := context.WithTimeout(o.ctx, leaderWait)
+	defer cancel()
+	o.flush(ctx)
+
+	for _, kafka := range o.clients() {
+		kafka.PurgeTopicsFromProducing(topic)
+	}
 }

@@ -107,8 +107,6 @@ func (p *Producer) accept(s *inFlightRecord) error {
 	if p.config.endings.running.Load() > 0 {
 		return errEnding
 	}
-
-	s.partitionLimit = p.shrunk.partitionsOf(s.kafka.Topic)
 	return p.pending.add(s)
 }
 
@@ -247,7 +245,7 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 		}
 
 		err = p.causeOf(s, err)
-		p.shrunk.afterFailure(p.ctx, p.kafka, k.Topic, k.Partition)
+		p.checkShrunk(s.via, k.Topic, k.Partition)
 	}
 
 	size, synchronous := s.size, s.call != nil // s may be recycled once it is complete

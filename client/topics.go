@@ -81,7 +81,7 @@ func newTopicGate(c *producerConfig, senders []*sender, limits *batchLimits, del
 func (n *topicGate) submit(ctx context.Context, s *inFlightRecord) {
 	topic := s.kafka.Topic
 
-	// A route that fallBack can end is used only under the lock.
+	// A route that fallBack or move can end is used only under the lock.
 	if r, ready := (*n.ready.Load())[topic]; ready && r.sender == n.fallback() {
 		r.sender.produce(s, r.sizes)
 		return
@@ -94,13 +94,34 @@ func (n *topicGate) submit(ctx context.Context, s *inFlightRecord) {
 		return
 	}
 
+	if begun := n.holdLocked(topic, s); !begun {
+		go n.await(ctx, topic, n.mu.missing[topic], n.mu.plain[topic])
+	}
+}
+
+// holdLocked holds back records, and reports whether a goroutine already releases those of their topic.
+func (n *topicGate) holdLocked(topic string, records ...*inFlightRecord) (begun bool) {
 	list, begun := n.mu.waiting[topic]
 	if len(n.mu.waiting) == 0 {
 		n.mu.idle = make(chan struct{})
 	}
-	n.mu.waiting[topic] = append(list, s)
-	if !begun {
-		go n.await(ctx, topic, n.mu.missing[topic], n.mu.plain[topic])
+	n.mu.waiting[topic] = append(list, records...)
+	return begun
+}
+
+// releaseLocked sends a topic's held records, or fails them.
+func (n *topicGate) releaseLocked(topic string, r route, failure error) {
+	for _, s := range n.mu.waiting[topic] {
+		if failure != nil {
+			r.sender.fail(s, failure)
+			continue
+		}
+		r.sender.produce(s, r.sizes)
+	}
+
+	delete(n.mu.waiting, topic)
+	if len(n.mu.waiting) == 0 {
+		close(n.mu.idle)
 	}
 }
 
@@ -141,15 +162,7 @@ func (n *topicGate) await(ctx context.Context, topic string, wasMissing, plain b
 		return
 	}
 
-	for _, s := range n.mu.waiting[topic] {
-		if failure != nil {
-			r.sender.fail(s, failure)
-			continue
-		}
-		r.sender.produce(s, r.sizes)
-	}
-
-	delete(n.mu.waiting, topic)
+	n.releaseLocked(topic, r, failure)
 	if ready {
 		n.setRouteLocked(topic, r)
 	}
@@ -159,9 +172,32 @@ func (n *topicGate) await(ctx context.Context, topic string, wasMissing, plain b
 		}
 		n.mu.missing[topic] = true
 	}
-	if len(n.mu.waiting) == 0 {
-		close(n.mu.idle)
+}
+
+// move changes a topic's sender. It holds back new records until the earlier ones have completed.
+func (n *topicGate) move(topic string, from, to *sender) {
+	n.mu.Lock()
+	if (*n.ready.Load())[topic].sender != from {
+		n.mu.Unlock()
+		return
 	}
+	n.dropRouteLocked(topic)
+	n.holdLocked(topic)
+	n.mu.Unlock()
+
+	from.forget(topic)
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r := route{sender: to, sizes: to.sizesOf(topic)}
+	n.releaseLocked(topic, r, nil)
+	n.setRouteLocked(topic, r)
+}
+
+func (n *topicGate) dropRouteLocked(topic string) {
+	routes := maps.Clone(*n.ready.Load())
+	delete(routes, topic)
+	n.ready.Store(&routes)
 }
 
 func (n *topicGate) setRouteLocked(topic string, r route) {
@@ -202,9 +238,7 @@ func (n *topicGate) fallBack(topic string) {
 	}
 
 	n.mu.plain[topic] = true
-	routes := maps.Clone(*n.ready.Load())
-	delete(routes, topic)
-	n.ready.Store(&routes)
+	n.dropRouteLocked(topic)
 }
 
 // drained returns when nothing is held back, or with ctx's error.

@@ -176,7 +176,7 @@ func (w *watchdog) inspect(ctx context.Context) error {
 }
 
 // dropPartitions fails the records that wait for the partitions which a recreated topic lacks.
-// Only a sender without idempotence can make kgo forget those; see shrunkTopics.
+// Only a sender without idempotence can make kgo forget those; see Producer.changeSender.
 func (w *watchdog) dropPartitions(ctx context.Context, cause error) {
 	p := w.producer
 	current := p.topics.senderOf(w.policy.Topic)

@@ -47,19 +47,22 @@ func TestADefaultProducerFollowsATopicThatShrinksAndGrows(t *testing.T) {
 	}
 	fixture.Check(t, send().Err)
 
-	e.deleteTopic()
-	e.createTopic(1)
-	real.Until(t, time.Minute, "the key is accepted", func() bool { return send().Err == nil })
-	for range 5 {
-		fixture.Check(t, send().Err)
-	}
-	if stored := e.total("t"); stored != 6 {
-		t.Errorf("stored records = %d, want the 6 that were acknowledged", stored)
-	}
+	for range 2 { // the second time, the topic returns to its first sender
+		e.deleteTopic()
+		e.createTopic(1)
+		fixture.Check(t, p.Send(e.ctx, &client.Record{Topic: "t", Partition: new(int32(0))}))
+		real.Until(t, time.Minute, "the key is accepted", func() bool { return send().Err == nil })
+		for range 5 {
+			fixture.Check(t, send().Err)
+		}
+		if stored := e.total("t"); stored != 7 {
+			t.Errorf("stored records = %d, want the 7 that were acknowledged", stored)
+		}
 
-	_, err := e.admin.UpdatePartitions(e.ctx, 3, "t")
-	fixture.Check(t, err)
-	real.Until(t, time.Minute, "the key returns to its partition", func() bool { return send().Partition == 2 })
+		_, err := e.admin.UpdatePartitions(e.ctx, 3, "t")
+		fixture.Check(t, err)
+		real.Until(t, time.Minute, "the key returns to its partition", func() bool { return send().Partition == 2 })
+	}
 }
 
 func TestADefaultConsumerResetsToTheOldestRecord(t *testing.T) {

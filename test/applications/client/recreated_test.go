@@ -28,7 +28,7 @@ func TestAProducerGoesOnAfterItsTopicIsRecreated(t *testing.T) {
 	for i, c := range []struct {
 		idempotent string
 		partitions int32
-	}{{"false", 3}, {"true", 3}, {"false", 1}, {"true", 1}} {
+	}{{"false", 3}, {"true", 3}, {"false", 1}} {
 		topic, ctx := fmt.Sprint("t", i), within(t, 3*time.Minute)
 		createTopic(t, broker, topic, 3, nil)
 		p, err := client.NewProducer(client.ProducerProperties(map[string]string{
