@@ -79,7 +79,7 @@ func eachVersion(ask func(kmsg.Request) kmsg.Response) {
 			for kind := range 3 {
 				r := kmsg.NewPtrOffsetFetchRequest()
 				r.Version, r.Group = v, id
-				one := []kmsg.OffsetFetchRequestGroupTopic{{Topic: "known", Partitions: []int32{0, 5}}, {Topic: "unknown", Partitions: []int32{0}}}
+				one := []kmsg.OffsetFetchRequestGroupTopic{{Topic: "known", Partitions: []int32{0, 1}}, {Topic: "unknown", Partitions: []int32{0}}}
 				switch kind {
 				case 1:
 					one = []kmsg.OffsetFetchRequestGroupTopic{}
