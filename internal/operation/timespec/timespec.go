@@ -69,7 +69,7 @@ func parseDuration(text string) (total time.Duration, ok bool) {
 // Time parses a point in time:
 //
 //   - a date, with or without a time of day and a UTC offset: 2026-01-02, 2026-01-02 12:00, 2026-01-02T12:00:00.5Z
-//   - the same with today or yesterday for the date, or only a time of day, which is today's: yesterday 09:00, 03:00
+//   - the same with today or yesterday for the date, or only a time of day, which must have passed today: yesterday 09:00, 03:00
 //   - now
 //   - a duration, which means that long before now: 90m, or 90m ago
 //
@@ -88,7 +88,7 @@ func Time(text string, now time.Time, zone *time.Location) (time.Time, error) {
 	days := strings.NewReplacer("TODAY", today.Format(time.DateOnly), "YESTERDAY", today.AddDate(0, 0, -1).Format(time.DateOnly))
 	stamp := strings.Replace(days.Replace(strings.ToUpper(trimmed)), " ", "T", 1)
 	if hour, _, hasClock := strings.Cut(stamp, ":"); hasClock && len(hour) <= len("15") {
-		stamp = today.Format(time.DateOnly) + "T" + stamp
+		return timeOfDay(trimmed, now, zone)
 	}
 
 	if at, err := time.ParseInLocation(time.DateOnly, stamp, zone); err == nil {
@@ -102,4 +102,13 @@ func Time(text string, now time.Time, zone *time.Location) (time.Time, error) {
 		}
 	}
 	return time.Time{}, fmt.Errorf("%q is neither a time such as 2026-01-31T12:00:00Z nor an age such as 90m", text)
+}
+
+// timeOfDay rejects a time that is still to come, since yesterday's is as likely to be meant.
+func timeOfDay(text string, now time.Time, zone *time.Location) (time.Time, error) {
+	at, err := Time("today "+text, now, zone)
+	if err == nil && at.After(now) {
+		return time.Time{}, fmt.Errorf(`%s has not come yet today in %s; write "yesterday %[1]s" or "today %[1]s"`, text, zone)
+	}
+	return at, err
 }

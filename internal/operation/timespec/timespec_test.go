@@ -37,7 +37,7 @@ func TestTimes(t *testing.T) {
 		"yesterday":                    "2026-02-27T22:00:00Z",
 		"Yesterday 09:00":              "2026-02-28T07:00:00Z",
 		"today 0:30:15Z":               "2026-03-01T00:30:15Z",
-		"03:00":                        "2026-03-01T01:00:00Z",
+		"00:45":                        "2026-02-28T22:45:00Z",
 		"90m":                          "2026-02-28T21:30:00Z",
 		"1d ago":                       "2026-02-27T23:00:00Z",
 		"2026-01-02":                   "2026-01-01T22:00:00Z",
@@ -49,6 +49,9 @@ func TestTimes(t *testing.T) {
 		if got, err := Time(text, now, zone); err != nil || got.UTC().Format(time.RFC3339Nano) != want {
 			t.Errorf("Time(%q) = %v, %v; want %s", text, got, err, want)
 		}
+	}
+	if got, err := Time("03:00", now, zone); err == nil || !strings.Contains(err.Error(), `"yesterday 03:00"`) {
+		t.Errorf("Time of an hour that is still to come = %v, %v; want an error that offers yesterday", got, err)
 	}
 	for _, text := range []string{"", "0", "1767355200000", "-5m", "2026-02-30", "01/02/2026", "2026-01-02T25:00", "25:00", "today 9", "yesterdays"} {
 		if got, err := Time(text, now, zone); err == nil || !strings.Contains(err.Error(), "is neither a time") {
