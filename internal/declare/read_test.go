@@ -34,7 +34,7 @@ func (m movingTopic) Request(_ context.Context, request kmsg.Request) (kmsg.Resp
 		}
 		return response, nil
 	case *kmsg.DescribeConfigsResponse:
-		response.Resources = []kmsg.DescribeConfigsResponseResource{{ResourceName: name, Configs: []configEntry{
+		response.Resources = []kmsg.DescribeConfigsResponseResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, Configs: []configEntry{
 			{Name: "retention.ms", Value: &forever, Source: kmsg.ConfigSourceDynamicTopicConfig},
 			{Name: "retention.bytes", Value: &forever, Source: kmsg.ConfigSourceDynamicTopicConfig},
 		}}}

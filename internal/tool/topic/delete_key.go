@@ -202,10 +202,11 @@ func (d *keyDeletion) write(tombstones []*kgo.Record) error {
 
 // describeDisks says when compaction removes the old values. It skips the active segment, which only a write rolls.
 func (d *keyDeletion) describeDisks() []string {
+	const tombstoneRetention, maxLag = "delete.retention.ms", "max.compaction.lag.ms"
 	const rest = "Until then, a consumer that starts at the beginning still reads them. The key itself stays for %s longer (delete.retention.ms)."
-	until := fmt.Sprintf(rest, formatMillis(d.configs.Int("delete.retention.ms")))
+	until := fmt.Sprintf(rest, formatMillis(d.configs.Int(tombstoneRetention)))
 
-	lag := d.configs.Int("max.compaction.lag.ms")
+	lag := d.configs.Int(maxLag)
 	if lag <= 0 || lag == math.MaxInt64 {
 		return []string{"The old values stay on the disks until compaction, for which the topic has no deadline. To set one: " +
 			d.Suggest("configs", "set", d.topic, "max.compaction.lag.ms=1d"), until}

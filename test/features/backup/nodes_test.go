@@ -61,13 +61,13 @@ func TestThreeNodesRestoreFromAFile(t *testing.T) {
 	old.Kill(old.Nodes...)
 	flipLastChunks := func() { // a restore waits at a corrupt one
 		for partition := range 3 {
-			all, _ := filepath.Glob(fmt.Sprint(root, "/barnabas-backup/*/topics/*/", partition, "/*/*"))
-			for _, file := range all {
+			const endsAfterTheLastRecord = "*-6-*-*" // first offset, end offset, sequence and checksum
+			last, _ := filepath.Glob(fmt.Sprint(root, "/barnabas-backup/*/topics/*/", partition, "/*/", endsAfterTheLastRecord))
+			for _, file := range last {
 				data, err := os.ReadFile(file)
-				if fixture.Check(t, err); bytes.Contains(data, []byte("last")) {
-					data[len(data)-1] ^= 1
-					fixture.Check(t, os.WriteFile(file, data, 0o600))
-				}
+				fixture.Check(t, err)
+				data[len(data)-1] ^= 1
+				fixture.Check(t, os.WriteFile(file, data, 0o600))
 			}
 		}
 	}
