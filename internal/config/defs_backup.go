@@ -3,7 +3,7 @@ package config
 // The properties of the continuous backup.
 var backupDefinitions = append(storeDefinitions("backup."),
 	def("backup.encryption.secret", TypePassword, null, anything, Medium, ReadOnly,
-		"Encrypts the backup's metadata. Keep a copy elsewhere: a restore needs it.").ours(),
+		"Encrypts the backup's records and metadata. Keep a copy elsewhere: a restore needs it.").ours(),
 	def("backup.exclude.topics", TypeString, "", anything, Low, ReadOnly,
 		"Comma-separated names or regular expressions of topics that are not backed up. _schemas always is.").ours(),
 	def("backup.concurrent.uploads", TypeInt, "0", between(0, 256), Low, ReadOnly,

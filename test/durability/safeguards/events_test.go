@@ -52,7 +52,7 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 
 func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1)
+	c := startCluster(t, 1, "log.retention.by.arrival.enable=false") // so that timestamps alone decide
 	b, producer := c.Node(1), c.Client()
 	old := time.Now().Add(-30 * 24 * time.Hour)
 	fill := func(topic, config string, timestamps ...time.Time) {

@@ -28,5 +28,6 @@ func TestLongListsShowWhatTheUserMaySee(t *testing.T) {
 	c.Await("topics list -l", "orders 2 1 30d", "secret 1 1 - 0B")
 	c.Await("groups list -l", "audit Classic - Empty -", "billing Classic - Empty 2")
 
-	c.Succeeds("topics alter orders -p 3 --dry-run", "offsets in topic orders: billing.", "could be listed", "--group GROUP --topic orders:2 ")
+	growth := c.Succeeds("topics alter orders -p 3 --dry-run", "could be listed", "--group GROUP --topic orders:2 ")
+	fixture.Lacks(t, growth, "billing") // it reads an added partition from its start
 }

@@ -66,6 +66,9 @@ var asking = []string{
 
 	// New in 0.12.0.
 	"transactions forceTerminateTransaction --transactionalId payments",
+
+	// New in 0.13.0.
+	"topics delete-key keyed k",
 }
 
 // preparing has the lines that run unasked, in order, and leave what those of asking need.

@@ -62,6 +62,8 @@ func newUnattendedScript(t *testing.T) unattendedScript {
 		c.CreateTopic(topic, 1)
 		c.Produce(topic, "k=1", "k=2")
 	}
+	c.CreateTopic("keyed", 1, "cleanup.policy=compact")
+	c.Produce("keyed", "k=1")
 
 	c.Commit("one", "a", 0, 1)
 	c.Commit("two", "a", 0, 1)

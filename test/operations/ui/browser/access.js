@@ -67,7 +67,9 @@ await step("the commands of its pages work as pasted", async () => {
     await open(route, "FRESH");
     await see("code.command", start, cluster);
     const line = await page.locator("main code.command").last().innerText();
-    return paste(line.replace("NAME", "pasted").replace("TOPIC", "pasted"), input);
+    const filledIn = line.replace("NAME", "pasted").replace("TOPIC", "pasted");
+    // A file stands in for the terminal, since a group's consumer rejects a pipe.
+    return paste(`out=$(mktemp); ${filledIn} >"$out"; cat "$out"; rm "$out"`, input);
   };
 
   await pasteFrom("quotas", "barnabas configs");
