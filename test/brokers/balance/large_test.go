@@ -29,7 +29,7 @@ func TestWhatNoZnodeCanHoldIsRejectedWithItsCause(t *testing.T) {
 	}
 	client := mover.Client{Kafka: k}
 	_, err := client.Submit(ctx, request)
-	fixture.Contains(t, fmt.Sprint(err), cause, "4200 topics")
+	fixture.Contains(t, fmt.Sprint(err), "4200 topics", "name fewer topics")
 	fixture.Lacks(t, string(c.Znode("/config/brokers/2")), mover.CordonKey)
 
 	replicas := strings.Repeat("1000000000:1000000000,", 50_000) + "0:1"
