@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/protocol/adminreq"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/topicname"
 
@@ -29,10 +31,15 @@ func ListGroups(ctx context.Context, k *kgo.Client, states ...string) (kadm.List
 
 // ListGroupsThrough is ListGroups for a caller that has its own way to ask a broker.
 func ListGroupsThrough(ctx context.Context, k *kgo.Client, send grouplist.Sender, states ...string) (kadm.ListedGroups, error) {
+	newRequest, err := coordinatorsRequest(ctx, k)
+	if err != nil {
+		return nil, err
+	}
+
 	var seesCoordinators bool
 	describe := func() (*kmsg.MetadataResponse, error) {
 		metadata, err := Hedge(ctx, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
-			return grouplist.AllTopicsRequest().RequestWith(ctx, k)
+			return newRequest().RequestWith(ctx, k)
 		})
 		seesCoordinators = err == nil && grouplist.ShowsCoordinators(metadata)
 		return metadata, err
@@ -43,6 +50,25 @@ func ListGroupsThrough(ctx context.Context, k *kgo.Client, send grouplist.Sender
 		return listed, err
 	}
 	return listed, checkUnseenCoordinators(ctx, k)
+}
+
+// coordinatorsRequest chooses the smallest request that shows the coordinators, if the client may see
+// them, and causes no denial. Only a cluster that cannot say which that is gets asked for all its topics.
+func coordinatorsRequest(ctx context.Context, k *kgo.Client) (func() *kmsg.MetadataRequest, error) {
+	seesOffsets, err := Hedge(ctx, func(ctx context.Context) (sees bool, err error) {
+		err = command.Call(ctx, k.Request, adminreq.SeesOffsetsCommand, struct{}{}, &sees)
+		return sees, err
+	})
+
+	switch {
+	case errors.Is(err, command.ErrUnsupported):
+		return grouplist.AllTopicsRequest, nil
+	case err != nil:
+		return nil, err
+	case seesOffsets:
+		return grouplist.OffsetsRequest, nil
+	}
+	return func() *kmsg.MetadataRequest { return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}} }, nil
 }
 
 // checkUnseenCoordinators returns ErrUnverified if a broker is down, unless the cluster has no offsets topic.

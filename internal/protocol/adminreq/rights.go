@@ -19,3 +19,12 @@ var _ = command.Define[struct{}](command.Spec{
 	Name: PrincipalCommand, Access: command.Anyone,
 	Summary: "Returns the caller's principal.",
 })
+
+// SeesOffsetsCommand reports whether the caller may describe the offsets topic, whose metadata says which
+// brokers are coordinators. Without that right, a request for it by name counts as a denial.
+const SeesOffsetsCommand = "sees-offsets"
+
+var _ = command.Define[struct{}](command.Spec{
+	Name: SeesOffsetsCommand, Access: command.Anyone,
+	Summary: "Says whether the caller may describe the offsets topic.",
+})
