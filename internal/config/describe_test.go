@@ -121,8 +121,9 @@ func TestDescribeShowsWhatIsFsynced(t *testing.T) {
 		set  map[string]string
 		want string
 	}{
-		{map[string]string{}, "true"},
-		{map[string]string{transactions: "false", topics: ".*"}, "false .*"},
+		{map[string]string{}, "true .*"},
+		{map[string]string{topics: ""}, "true .*"},
+		{map[string]string{transactions: "false", topics: "none"}, "false none"},
 		{map[string]string{"zookeeper.connect": "zk:2181"}, ""},
 		{map[string]string{"zookeeper.connect": "zk:2181", transactions: "true"}, "true"},
 	} {

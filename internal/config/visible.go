@@ -9,8 +9,15 @@ import (
 
 const visibleTopicsKey = "log.flush.visible.topics"
 
-// FlushVisibleTopics matches the topics of log.flush.visible.topics. It is nil if
-// there are none.
+// unsetEmptyVisibleTopics keeps a blank in a template from turning fsync off. That takes the value "none".
+func unsetEmptyVisibleTopics(static map[string]string) {
+	if len(splitPatterns(trim(static[visibleTopicsKey]))) == 0 {
+		delete(static, visibleTopicsKey)
+	}
+}
+
+// FlushVisibleTopics matches the topics of log.flush.visible.topics. It is nil if the list is empty.
+// The value "none" is a name like any other, so that a topic which has that name keeps its fsync.
 func (b *Broker) FlushVisibleTopics() *regexp.Regexp { return b.visibleTopics }
 
 // BackupExcludedTopics matches the topics of backup.exclude.topics. It is nil if there are none.

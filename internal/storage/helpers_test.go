@@ -72,7 +72,7 @@ func broker(t testing.TB) *config.Broker {
 
 // sharedBroker is immutable. Parsing it costs more than most rounds of a fault test do.
 var sharedBroker = sync.OnceValues(func() (*config.Broker, error) {
-	return config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": "false"})
+	return config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": "false", "log.flush.visible.topics": "none"})
 })
 
 // brokerWith has the properties given, as a change while running leaves them.

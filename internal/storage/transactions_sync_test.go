@@ -17,7 +17,7 @@ import (
 func openSyncingTransactions(t *testing.T, fsys vfs.FS, setting, bootID string) *Manager {
 	o := options(t, fsys, newClock())
 	var err error
-	o.Config, err = config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": setting})
+	o.Config, err = config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": setting, "log.flush.visible.topics": "none"})
 	must(t, err)
 	o.BootID = bootID
 	m := open(t, o)
