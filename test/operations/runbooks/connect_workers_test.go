@@ -56,8 +56,7 @@ func newConnectCluster(r *reader, release string) *connectCluster {
 	}
 	r.configure("save as worker.properties", strings.Join(properties, "\n")+"\n")
 
-	const page = "docs/develop/clients.md"
-	r.followText(page, manual.Section(r.t, page, "Kafka Connect"))
+	r.followText(connectPage, manual.Section(r.t, connectPage, "Let workers log in"))
 	return &connectCluster{reader: r, release: release, kafka: r.Client(records.ClientOptions()...), next: map[int32]int64{}}
 }
 
