@@ -36,6 +36,16 @@ func (b *Broker) rollsByRetention(t *Topic, overrides map[string]string) bool {
 	return !slices.ContainsFunc(topicSegmentKeys, overridden) && b.segmentKeySet() == ""
 }
 
+// MinEarlyRoll is the least size at which RollByRetention ends a segment. It keeps the many partitions
+// with little traffic from multiplying their files.
+const MinEarlyRoll = 8 << 20
+
+// EarlyRollBytes returns the size at which RollByRetention ends a segment of a topic that has a retention.bytes.
+func (t *Topic) EarlyRollBytes() int64 {
+	const segmentsPerRetention = 4
+	return max(t.RetentionBytes/segmentsPerRetention, MinEarlyRoll)
+}
+
 // segmentKeySet returns a configured property that chooses the segments of all topics, or "".
 func (b *Broker) segmentKeySet() string {
 	if i := slices.IndexFunc(brokerSegmentKeys, b.IsSet); i >= 0 {

@@ -17,13 +17,6 @@ import (
 // A large segment also gave readers time that the retention did not promise. Those who cannot read
 // sooner keep it: an open transaction, and the backup (invariant 41).
 
-const (
-	// minEarlyRoll keeps the many partitions with little traffic from multiplying their files.
-	minEarlyRoll = 8 << 20
-	// segmentsPerRetention is into how many segments retention.bytes is divided.
-	segmentsPerRetention = 4
-)
-
 // rollsByRetention reports whether the rules of this file apply. An internal topic is exempt even if it
 // has lost its configs, since its large segments may then be all that keeps its state.
 func (l *Log) rollsByRetention(c *config.Topic) bool {
@@ -38,7 +31,7 @@ func holdsBrokerState(topic string) bool {
 // an expiry, because a follower must roll too: it frees only whole segments below its leader's start.
 func (l *Log) rollEarly(now int64) error {
 	c := l.config.Load()
-	if !l.rollsByRetention(c) || l.state.Load() != loaded || l.segments.ActiveSize() < minEarlyRoll {
+	if !l.rollsByRetention(c) || l.state.Load() != loaded || l.segments.ActiveSize() < config.MinEarlyRoll {
 		return nil
 	}
 	d := l.dir()
@@ -57,9 +50,9 @@ func (l *Log) rollEarly(now int64) error {
 
 	active := l.segments.Active()
 	size := active.Size.Load()
-	large := c.RetentionBytes >= 0 && size >= c.RetentionBytes/segmentsPerRetention
+	large := c.RetentionBytes >= 0 && size >= c.EarlyRollBytes()
 	old := byTime && now-firstTimeLocked(active) > c.RetentionMs
-	if size < minEarlyRoll || !large && !old { // a truncation may have come first
+	if size < config.MinEarlyRoll || !large && !old { // a truncation may have come first
 		return nil
 	}
 

@@ -42,6 +42,7 @@ const (
 	KindCluster         Kind = "cluster"
 	KindNode            Kind = "node"
 	KindLink            Kind = "link"
+	KindTeam            Kind = "team"
 )
 
 // Resource is what a problem is about.
