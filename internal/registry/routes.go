@@ -28,6 +28,7 @@ const (
 	takesSettings                    // its body is call.settings
 	takesCopy                        // its body is call.copy
 	onlyReads                        // although its method is not GET, so it is not audited
+	readsTopics                      // it needs the configs of topics, as do those that take a schema
 )
 
 // routes lacks /associations. Serializers ask for those first, and fall back on the topic's
@@ -79,6 +80,8 @@ var routes = []route{
 	{"DELETE", "contexts/{name}", 0, deleteContext},
 
 	{"POST", catalog.CopyPath, takesCopy, copySchemas},
+	{"GET", catalog.ObstaclesPath, 0, getObstacles},
+	{"GET", catalog.ObstaclesPath + "/{subject}", readsTopics, getObstacles},
 }
 
 func (r *route) matches(segments []string) bool {
@@ -238,3 +241,5 @@ func listContexts(q *catalog.Request, c *call) (any, error) {
 func deleteContext(q *catalog.Request, c *call) (any, error) { return nil, q.DeleteContext(c.name) }
 
 func copySchemas(q *catalog.Request, c *call) (any, error) { return q.Copy(c.copy) }
+
+func getObstacles(q *catalog.Request, c *call) (any, error) { return q.Obstacles(c.subject) }

@@ -20,4 +20,5 @@
 //  5. A request reveals and changes only subjects that its [Access] allows. Beside those,
 //     it reveals the versions that a readable one imports, and nothing else of their subjects.
 //  6. The memory budget rejects only changes that add something. Apply takes every record.
+//  7. A new version of a subject by which a topic rejects records needs AlterConfigs on that topic.
 package catalog

@@ -1,0 +1,112 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"barnabas/internal/config"
+	"barnabas/internal/schema"
+	"barnabas/internal/security/acl"
+)
+
+// everywhere allows one operation on every topic but "hidden", and so Describe.
+type everywhere acl.Operation
+
+func (e everywhere) Allows(op acl.Operation, topic string) bool {
+	return topic != "hidden" && topic != "" && (op == acl.Operation(e) || op == acl.Describe)
+}
+
+func (everywhere) Denied(acl.Operation, string) {}
+
+// registerWithRules gives a registration the rules that it asks for, and returns the topics of those.
+func registerWithRules(c *Catalog, access Access, stored TopicRules, subject string, s Submission) (q *Request, read []string, err error) {
+	known := TopicRules{}
+	for {
+		q = &Request{Catalog: c, Access: access, TopicRules: known}
+		_, err = q.Register(subject, s, Rendering{})
+		unread, lacksRules := errors.AsType[UnreadTopics](err)
+		if !lacksRules {
+			return q, read, err
+		}
+		for _, topic := range unread {
+			known[topic] = stored[topic]
+		}
+		read = append(read, unread...)
+	}
+}
+
+func titled(title string) Submission {
+	return Submission{Format: schema.JSON, Text: fmt.Sprintf(`{"title":%q}`, title)}
+}
+
+func TestAProducerCannotAddAVersionByWhichATopicRejectsRecords(t *testing.T) {
+	rules := TopicRules{
+		"orders":  {Value: config.TopicName},
+		"counted": {Value: config.TopicName, WarnOnly: true},
+		"mixed":   {Value: config.TopicRecordName},
+		"any":     {Value: config.RecordName},
+		"aliased": {Value: config.TopicName},
+		"hidden":  {Value: config.TopicName},
+	}
+	admin := sender{t: t, catalog: New()}
+	for alias, target := range map[string]string{"aliased-value": "shared", "hidden-value": ":.x:lent", "short": "orders-value"} {
+		admin.expect(target, func(q *Request) (any, error) { return q.SetConfig(alias, Config{"alias": marshal(target)}) })
+	}
+
+	for _, c := range []struct {
+		subject string
+		schema  Submission
+		topic   string // that the denial names
+	}{
+		{"orders-value", titled("A"), "topic orders"},
+		{":.staging:orders-value", titled("A"), "topic orders"},
+		{"short", titled("A"), "topic orders"},
+		{"shared", titled("A"), "topic aliased"},
+		{":.staging:shared", titled("A"), "topic aliased"},
+		{"lent", titled("A"), "a topic that you may not describe"},
+		{"mixed-shop.Paid", titled("shop.Paid"), "topic mixed"},
+		{"mixed-value", titled("value"), "topic mixed"},
+		{"mixed-eu-value", titled("eu-value"), "topic mixed"},
+		{"mixed-key", protobuf(`message First {} message key {}`), "topic mixed"},
+		{"mixed-key", titled("A"), ""},
+		{"mixed-eu-value", titled("A"), ""},
+		{"orders-key", titled("A"), ""},
+		{"orders-eu-value", titled("A"), ""},
+		{"counted-value", titled("A"), ""},
+		{"any-value", titled("A"), ""},
+		{"absent-value", titled("A"), ""},
+	} {
+		_, _, err := registerWithRules(admin.catalog, everywhere(acl.Write), rules, c.subject, c.schema)
+		if isForbidden(err) != (c.topic != "") || err != nil && !strings.Contains(err.Error(), c.topic+" rejects records") {
+			t.Errorf("a producer's new version %s of %s: error = %v, want a denial only for %q", c.schema.Text, c.subject, err, c.topic)
+		}
+
+		_, read, err := registerWithRules(admin.catalog, everywhere(acl.AlterConfigs), rules, c.subject, c.schema)
+		if c.subject != "lent" && (err != nil || len(read) > 0) {
+			t.Errorf("a deployer's new version of %s: error = %v after reading %q, want none of either", c.subject, err, read)
+		}
+	}
+}
+
+func TestAProducerFindsItsSchemaWithoutAReadOfTopics(t *testing.T) {
+	c, rules := New(), TopicRules{"orders": {Value: config.TopicName}}
+	q, _, err := registerWithRules(c, everywhere(acl.AlterConfigs), rules, "orders-value", titled("A"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	apply(t, c, q.Records)
+
+	if _, read, err := registerWithRules(c, everywhere(acl.Write), rules, "orders-value", titled("A")); err != nil || len(read) > 0 {
+		t.Errorf("registering a schema again: error = %v after reading %q, want none of either", err, read)
+	}
+}
+
+func TestThePossibleTopicsOfASubject(t *testing.T) {
+	got, want := PossibleTopics(":.a-b:orders-eu-shop/x-value"), []string{"orders", "orders-eu"}
+	if !slices.Equal(got, want) {
+		t.Errorf("possible topics = %q, want %q", got, want)
+	}
+}
