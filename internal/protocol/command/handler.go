@@ -27,6 +27,19 @@ type Caller struct {
 	// MayDescribe reports whether the caller may describe a resource, and logs no denial. The name
 	// of the Cluster is ignored. Any goroutine may call it.
 	MayDescribe func(kind Resource, name string) bool
+
+	// Confined means that the caller lacks the command's Access, and was admitted only as an insider.
+	Confined bool
+	// IsInsider reports whether the name of a topic or a group has a team's prefix, and the caller is an
+	// insider of that prefix. Like MayDescribe, it logs no denial.
+	IsInsider func(name string) bool
+	// Other returns the Caller that another client's session would be.
+	Other func(principal, host string, groups []string) Caller
+}
+
+// SeesInside reports whether the caller is an insider of a topic or a group that no ACL hides from it.
+func (c Caller) SeesInside(kind Resource, name string) bool {
+	return (kind == Topic || kind == Group) && c.IsInsider(name) && c.MayDescribe(kind, name)
 }
 
 // Handler serves one command, and may block. The sender sees the text of its error, and the

@@ -28,6 +28,8 @@ type Spec struct {
 	// Summary is one sentence for the reference.
 	Summary string
 	Access  Access
+	// Insiders also admits a team's insider who lacks the Access. The handler must then heed Caller.Confined.
+	Insiders bool
 	// Changes marks a command that changes anything. It is decoded strictly, and is audited.
 	Changes bool
 	// Resource is the kind of thing that a change applies to, such as "topic" or "link".
