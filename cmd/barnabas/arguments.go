@@ -12,9 +12,9 @@ import (
 
 // The options with which several commands find a node's configuration.
 var (
-	overrideOption = cli.Option{Name: "override", Arg: "name=value", Text: "A property, which overrides the file and the environment; may be repeated."}
-	fromEnvOption  = cli.Option{Name: "from-env", Text: "Read KAFKA_* variables as the Confluent, Apache, Bitnami and wurstmeister images do."}
-	applyOption    = cli.Option{Name: "apply", Arg: "path",
+	overrideOption = cli.Option{Name: "override", Page: "start", Arg: "name=value", Text: "A property, which overrides the file and the environment; may be repeated."}
+	fromEnvOption  = cli.Option{Name: "from-env", Page: "start", Text: "Read KAFKA_* variables as the Confluent, Apache, Bitnami and wurstmeister images do."}
+	applyOption    = cli.Option{Name: "apply", Page: "start", Arg: "path",
 		Text: "A file or directory as for barnabas apply, from which all that is missing is created at startup; may be repeated."}
 )
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -26,13 +27,14 @@ func TestPagesEqualTheHelp(t *testing.T) {
 func TestPagesHaveAnIndex(t *testing.T) {
 	var page strings.Builder
 	page.WriteString("# Commands\n\nThis page is generated from the table of commands. " +
-		"[Daily work](../../operate/daily/README.md) has the conventions that they share.\n")
+		"[The command line](../command-line.md) has the conventions that they share.\n" +
+		"Invoked by the name in the last column, with or without `.sh`, a command behaves as that script of that Kafka release.\n")
 	for _, task := range tasks {
 		fmt.Fprintf(&page, "\n## %s\n\n| Command | Purpose | Kafka's script |\n|---|---|---|\n", task.title)
 		for _, c := range commandsNamed(root(), task.all()) {
 			script := ""
 			if definition := tool.Find(c.Name()); definition != nil && definition.Script != "" {
-				script = "`" + definition.Script + "`"
+				script = "`" + definition.Script + "` " + cmp.Or(definition.Release, cli.Version)
 			}
 			fmt.Fprintf(&page, "| [%s](%[1]s.md) | %s | %s |\n", c.Name(), c.Short, script)
 		}

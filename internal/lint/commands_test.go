@@ -51,7 +51,8 @@ func unknownNames(top string, files map[string]string, page string) []string {
 				need(reference, "barnabas "+name+" (?:.* )?", action, `\b`)
 			}
 			for _, flag := range longFlag.FindAllStringSubmatch(command, -1) {
-				need(reference, "^(?:\\| `|\\[Common options.* `| +)(?:-\\S+, )*", flag[1], "[ ,`]") // a row of a table or of --help, or a common option
+				// A row of a table or of --help, an option that another page describes, or an action's other spelling.
+				need(reference, "^(?:\\| `|\\[(?:Common options|As in).* `|`barnabas .*\\(or .*`| +)(?:-\\S+, )*", flag[1], "[ ,`]")
 			}
 		}
 		if call := makeCall.FindStringSubmatch(command); call != nil {

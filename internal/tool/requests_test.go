@@ -32,23 +32,26 @@ var accessNames = map[command.Access]string{
 }
 
 func requestsPage() string {
-	var page strings.Builder
-	page.WriteString(requestsIntroduction)
-	table := func(heading string, betweenBrokers bool) {
-		fmt.Fprintf(&page, "\n## %s\n\n| Command | Version | Authorization | Changes anything | Purpose |\n|---|---|---|---|---|\n", heading)
-		for _, c := range command.All() {
-			if (c.Access == command.ClusterAction) != betweenBrokers {
-				continue
-			}
-			changes := "no"
-			if c.Changes {
-				changes = "yes"
-			}
-			fmt.Fprintf(&page, "| `%s` | %d | %s | %s | %s |\n", c.Name, c.Version, accessNames[c.Access], changes, c.Summary)
+	var fromTools, betweenBrokers strings.Builder
+	for _, c := range command.All() {
+		changes := "no"
+		if c.Changes {
+			changes = "yes"
+		}
+		if c.Access == command.ClusterAction {
+			fmt.Fprintf(&betweenBrokers, "| `%s` | %d | %s | %s |\n", c.Name, c.Version, changes, c.Summary)
+		} else {
+			fmt.Fprintf(&fromTools, "| `%s` | %d | %s | %s | %s |\n", c.Name, c.Version, accessNames[c.Access], changes, c.Summary)
 		}
 	}
-	table("From tools", false)
-	table("Between brokers", true)
+
+	var page strings.Builder
+	page.WriteString(requestsIntroduction)
+	page.WriteString("\n## From tools\n\n| Command | Version | Authorization | Changes anything | Purpose |\n|---|---|---|---|---|\n")
+	page.WriteString(fromTools.String())
+	fmt.Fprintf(&page, "\n## Between brokers\n\nThese need %s.\n\n", accessNames[command.ClusterAction])
+	page.WriteString("| Command | Version | Changes anything | Purpose |\n|---|---|---|---|\n")
+	page.WriteString(betweenBrokers.String())
 	return page.String()
 }
 

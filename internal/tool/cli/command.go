@@ -26,6 +26,8 @@ type Command struct {
 	Long    string // paragraphs for the reference and for "help --all"
 	Actions []Action
 	Options []Option
+	// Passages are the parts of Long that another page of the reference has.
+	Passages []Passage
 	// Instead has advice, as a sentence, for words and options that people type and the command lacks.
 	Instead map[string]string
 	// Release is the Kafka release whose script this is, if not Version.

@@ -26,6 +26,7 @@ type Option struct {
 	Group    bool     // the value is the name of a group, for completion
 	Property bool     // the value begins with the name of a property of topics or brokers, for completion
 	Ours     bool     // Kafka's script does not have it
+	Page     string   // if several commands have it, the one whose page in the reference describes it
 
 	// Separator is set if the value is punctuation, which may be attached to the option's letter, as in -K:.
 	Separator bool

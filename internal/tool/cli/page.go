@@ -1,20 +1,29 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
 
-// sharedOptions are described once, on the index of the command reference.
+// A Passage is a part of the help of several commands, which the reference has on one page.
+type Passage struct {
+	Text string
+	Link string // stands for Text on the other pages, in Markdown
+}
+
+// sharedOptions are taken by every action of a command that has them.
 var sharedOptions = append([]Option{Bootstrap, CommandConfig, profileOption}, CommonOptions...)
+
+// indexOptions are described once, on the index of the command reference.
+var indexOptions = append([]Option{DryRun, Yes}, sharedOptions...)
 
 // SharedOptionsTable returns the options that the commands' pages only name, in Markdown.
 func SharedOptionsTable() string {
-	command := &Command{Options: []Option{Bootstrap, CommandConfig}}
+	command := &Command{Options: []Option{Bootstrap, CommandConfig, DryRun, Yes}}
 	command.AddSharedOptions()
-	return command.optionsTable(command.sorted())
+	return optionsTable(command.sorted())
 }
 
 // IsShared reports whether every action of a command that has this option takes it.
@@ -24,39 +33,65 @@ func IsShared(name string) bool {
 
 // isOnIndex reports whether the index describes the option as this command takes it.
 func isOnIndex(o Option) bool {
-	return slices.ContainsFunc(sharedOptions, func(s Option) bool { return s.Name == o.Name && s.Text == o.Text })
+	return slices.ContainsFunc(indexOptions, func(s Option) bool { return s.Name == o.Name && s.Text == o.Text })
+}
+
+// onlySelectsAction reports whether the option is just another spelling of an action's word, as --list is.
+func (c *Command) onlySelectsAction(o Option) bool {
+	return o.Arg == "" && slices.Contains(c.ActionWords(), o.Name)
 }
 
 // Page returns the command's page in docs/reference/commands, in Markdown.
 func (c *Command) Page() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# barnabas %s\n\n%s.", c.Name, c.Short)
-	if c.Script != "" {
-		fmt.Fprintf(&b, " Invoked as `%s` or `%s.sh`, it behaves as that script of Kafka %s.", c.Script, c.Script, cmp.Or(c.Release, Version))
-	}
-	b.WriteString("\n\n")
-	if c.Long != "" {
-		fmt.Fprintf(&b, "%s\n\n", c.Long)
+	fmt.Fprintf(&b, "# barnabas %s\n\n%s.\n\n", c.Name, c.Short)
+	if long := c.Long; long != "" {
+		for _, passage := range c.Passages {
+			long = strings.Replace(long, passage.Text, passage.Link, 1)
+		}
+		fmt.Fprintf(&b, "%s\n\n", long)
 	}
 	for i := range c.Actions {
 		b.WriteString(c.section(&c.Actions[i]))
 	}
 
+	b.WriteString(c.optionsSection())
+	return b.String()
+}
+
+// optionsSection describes the options that no other place describes, and names the rest.
+func (c *Command) optionsSection() string {
 	var own []Option
-	var shared []string
+	var onIndex, notInScript []string
+	onPage := map[string][]string{}
 	for _, o := range c.sorted() {
-		if isOnIndex(o) {
-			shared = append(shared, "`--"+o.Name+"`")
-		} else {
+		name := "`--" + o.Name + "`"
+		if o.Ours && c.Script != "" && !IsShared(o.Name) {
+			notInScript = append(notInScript, name)
+		}
+
+		switch {
+		case isOnIndex(o):
+			onIndex = append(onIndex, name)
+		case o.Page != "" && o.Page != c.Name:
+			onPage[o.Page] = append(onPage[o.Page], name)
+		case !c.onlySelectsAction(o):
 			own = append(own, o)
 		}
 	}
 
+	var b strings.Builder
 	b.WriteString("## Options\n\n")
 	if len(own) > 0 {
-		b.WriteString(c.optionsTable(own) + "\n")
+		b.WriteString(optionsTable(own) + "\n")
 	}
-	fmt.Fprintf(&b, "[Common options](README.md#common-options): %s.\n", strings.Join(shared, ", "))
+	for _, page := range slices.Sorted(maps.Keys(onPage)) {
+		fmt.Fprintf(&b, "[As in `%s`](%[1]s.md#options): %s.\n\n", page, strings.Join(onPage[page], ", "))
+	}
+	fmt.Fprintf(&b, "[Common options](README.md#common-options): %s.\n", strings.Join(onIndex, ", "))
+	if len(notInScript) > 0 {
+		fmt.Fprintf(&b, "\nKafka's `%s` lacks %s.\n", c.Script, strings.Join(notInScript, ", "))
+	}
 	return b.String()
 }
 
@@ -68,7 +103,11 @@ func (c *Command) section(action *Action) string {
 	}
 
 	sentences := []string{"`" + c.usage(action) + "`"}
-	if aliases := action.aliases(); len(aliases) > 0 {
+	aliases := action.aliases()
+	if o, ok := c.Option(action.Word); ok && c.onlySelectsAction(o) {
+		aliases = append(aliases, "--"+o.Name)
+	}
+	if len(aliases) > 0 {
 		sentences[0] += " (or `" + strings.Join(aliases, "`, `") + "`)"
 	}
 	text := strings.TrimSpace(action.Summary + " " + action.Details)
@@ -84,17 +123,13 @@ func (c *Command) section(action *Action) string {
 	return b.String()
 }
 
-func (c *Command) optionsTable(options []Option) string {
+func optionsTable(options []Option) string {
 	var b strings.Builder
 	b.WriteString("| option | what it does |\n|---|---|\n")
 
 	cell := strings.NewReplacer("|", `\|`, "\n", " ", "<", "&lt;", ">", "&gt;")
 	for _, o := range options {
-		text := o.describe()
-		if o.Ours && c.Script != "" {
-			text += " Kafka's script lacks it."
-		}
-		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.ReplaceAll(o.head(), "|", `\|`), cell.Replace(text))
+		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.ReplaceAll(o.head(), "|", `\|`), cell.Replace(o.describe()))
 	}
 	return b.String()
 }

@@ -34,6 +34,7 @@ func ConsumeCommand() *cli.Command {
 			"A time is an age (90m, 7d), now, today, yesterday 09:00, 03:00, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.\n" +
 			"With --group it reads the partitions that the group assigns to it. " +
 			"If the registry fails, it stops before the record that needs the schema.\n" + execHelp + "\n" + formatterHelp + "\n" + serdeHelp,
+		Passages: []cli.Passage{execPassage, formatterPassage, serdePassage},
 		Actions: []cli.Action{{
 			Summary: "Print a topic's records from the beginning to the end, decoded by their schemas.",
 			Details: "It leaves out aborted and open transactions, and creates no topic. " +

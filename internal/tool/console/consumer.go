@@ -29,6 +29,7 @@ func ConsoleConsumerCommand() *cli.Command {
 		Long: "With --zookeeper it is the consumer of 0.8, which Kafka's script had up to 1.1: a member of a group that ZooKeeper coordinates. " +
 			"It then takes --topic, --whitelist or --blacklist, --from-beginning, --max-messages, --consumer.config, --delete-consumer-offsets, " +
 			"--skip-message-on-error, --formatter and --property.\n" + formatterHelp + "\n" + serdeHelp,
+		Passages: []cli.Passage{serdePassage},
 		Actions: []cli.Action{{
 			Details: "It starts at the end, runs until it is stopped, and may create the topic. Without --group it keeps no offset. With it, it does not commit into a pipe. " +
 				"\"barnabas consume\" starts at the beginning and stops at the end.",

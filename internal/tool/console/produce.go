@@ -21,6 +21,7 @@ func ProduceCommand() *cli.Command {
 			`With --input json a line is {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}. ` +
 			`The headers may also be an object, as in {"h":"x"}. ` +
 			"Only the value is required. A key or value may be null, or be given as keyBase64 or valueBase64.\n" + readerHelp + "\n" + serdeHelp,
+		Passages: []cli.Passage{readerPassage, serdePassage},
 		Actions: []cli.Action{{
 			Summary:  "Send each line of standard input to a topic, as one record.",
 			Details:  "On a terminal, end the input with Ctrl-D. The exit status is 1 unless every record was acknowledged.",

@@ -21,7 +21,8 @@ import (
 func ConsoleShareConsumerCommand() *cli.Command {
 	return &cli.Command{
 		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Release: "4.4.0", Short: "Print a queue's jobs, or run a command for each",
-		Long: execHelp + "\n" + formatterHelp + " print.delivery shows how often a record has been delivered.\n" + serdeHelp,
+		Long:     execHelp + "\n" + formatterHelp + " print.delivery shows how often a record has been delivered.\n" + serdeHelp,
+		Passages: []cli.Passage{execPassage, formatterPassage, serdePassage},
 		Actions: []cli.Action{{
 			Details: "It accepts each record after writing it, so the group's workers do not get that record. It does not do that into a pipe. " +
 				"--exec accepts a job once its command has succeeded, releases it for its next attempt otherwise, and renews its lock meanwhile.",

@@ -14,28 +14,28 @@ import (
 var (
 	groupOption   = cli.Option{Name: "group", Arg: "name", Group: true, Text: "The group. It may be repeated."}
 	executeOption = cli.Option{Name: "execute", Text: "Make the reset. Without it, the new offsets are only shown."}
-	exportOption  = cli.Option{Name: "export", Text: "Print the new offsets as CSV, which --from-file reads."}
+	exportOption  = cli.Option{Name: "export", Page: "groups", Text: "Print the new offsets as CSV, which --from-file reads."}
 	totalsOption  = cli.Option{Name: "totals", Ours: true, Text: "Add the lag of each topic and of the group."}
 	dryRunOption  = cli.Option{Name: "dry-run", Text: cli.DryRun.Text}
 
 	byDurationOption = cli.Option{
-		Name: "by-duration", Arg: "duration",
+		Name: "by-duration", Page: "groups", Arg: "duration",
 		Text: "Move, in either direction, to the first record of this last period, such as PT1H30M. Under the name barnabas, 90m and 7d work too.",
 	}
-	shiftByOption = cli.Option{Name: "shift-by", Arg: "count", Text: "Add this to each offset. A negative number moves back."}
+	shiftByOption = cli.Option{Name: "shift-by", Page: "groups", Arg: "count", Text: "Add this to each offset. A negative number moves back."}
 	rewindOption  = cli.Option{
-		Name: "rewind", Arg: "time", Text: "Move back to this long ago, such as 90m, or to a time. It never moves an offset forward.",
+		Name: "rewind", Page: "groups", Arg: "time", Text: "Move back to this long ago, such as 90m, or to a time. It never moves an offset forward.",
 	}.OutsideScript()
 
 	// targetOptions are the targets of a reset that all of Kafka's scripts have.
 	targetOptions = []cli.Option{
-		{Name: "to-earliest", Text: "Move to the oldest record, so that the group reads everything again."},
-		{Name: "to-latest", Text: "Move to the end, so that the group skips all that it has not read."},
-		{Name: "to-offset", Arg: "offset", Text: "Move to this offset, or to the nearest one that the partition has."},
-		{Name: "to-datetime", Arg: "time", Text: "Move to the first record since a time, such as 2026-01-02T12:00:00.000, which is in UTC. " +
+		{Name: "to-earliest", Page: "groups", Text: "Move to the oldest record, so that the group reads everything again."},
+		{Name: "to-latest", Page: "groups", Text: "Move to the end, so that the group skips all that it has not read."},
+		{Name: "to-offset", Page: "groups", Arg: "offset", Text: "Move to this offset, or to the nearest one that the partition has."},
+		{Name: "to-datetime", Page: "groups", Arg: "time", Text: "Move to the first record since a time, such as 2026-01-02T12:00:00.000, which is in UTC. " +
 			"Under the name barnabas, a date or an age such as 90m works too."},
-		{Name: "to-current", Text: "Keep the offsets. With --export, that saves them."},
-		{Name: "from-file", Arg: "file", Text: "Take the new offsets from rows of topic,partition,offset. A first column may name the group. - is standard input."},
+		{Name: "to-current", Page: "groups", Text: "Keep the offsets. With --export, that saves them."},
+		{Name: "from-file", Page: "groups", Arg: "file", Text: "Take the new offsets from rows of topic,partition,offset. A first column may name the group. - is standard input."},
 	}
 )
 
