@@ -42,7 +42,7 @@
 //	share groups        share_fetch_single.go share_protocol.go share_state.go
 //	transactions        txn_calls.go
 //	administration      administration.go backup.go client_quotas.go delegation_tokens.go
-//	                    overlap.go scram_credentials.go
+//	                    overlap.go partition_count.go scram_credentials.go teams.go
 //	configs             configs.go alter_resources.go group_configs.go
 //	the cluster         control.go quorum.go
 //	our own requests    commands.go balance.go damage_commands.go

@@ -48,7 +48,7 @@ func TestADiskThatIgnoresCaseRejectsASecondSpelling(t *testing.T) {
 			t.Errorf("%s: error = %v, want %q", way, err, want)
 		}
 	}
-	if codes, _ := creator.CreateForMetadata(ctx, []string{"orders"}); codes[0] != wire.InvalidTopicException {
+	if codes, _ := creator.CreateForMetadata(ctx, []string{"orders"}, nil); codes[0] != wire.InvalidTopicException {
 		t.Errorf("automatic creation = %v, want %v", codes[0], wire.InvalidTopicException)
 	}
 
@@ -70,7 +70,7 @@ func TestADiskThatIgnoresCaseRejectsASecondSpelling(t *testing.T) {
 	if _, err := admin.DeleteTopic(ctx, "Orders"); err != nil {
 		t.Fatal(err)
 	}
-	if codes, ready := creator.CreateForMetadata(ctx, []string{"orders"}); codes[0] != wire.LeaderNotAvailable {
+	if codes, ready := creator.CreateForMetadata(ctx, []string{"orders"}, nil); codes[0] != wire.LeaderNotAvailable {
 		t.Errorf("creation after the deletion = %v, ready %v, want %v", codes[0], ready, wire.LeaderNotAvailable)
 	}
 }
