@@ -102,6 +102,8 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("its security", b.checkSecurity)
 	s.Add("the ACLs for groups", b.checkGroupDenies)
 	s.Add("schema validation", b.checkValidation)
+	s.Add("the support for teams", b.checkTeamSupport)
+	s.Add("the topics of teams", b.checkTeamTopics)
 
 	s.Add("the cluster", b.onController(b.checkCluster))
 	s.Add("the quorum", b.onController(b.checkQuorum))
@@ -110,6 +112,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("what the brokers fsync", b.onController(b.fsyncSource()))
 	s.Add("the backup", b.onController(b.checkBackup))
 	s.Add("the links", b.onController(b.checkLinks))
+	s.Add("the totals of teams", b.onController(b.checkTeamTotals))
 }
 
 func (b *Broker) onController(check problem.Source) problem.Source {
