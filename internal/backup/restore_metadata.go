@@ -50,6 +50,7 @@ func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]st
 				return nil, err
 			}
 			limitMinISR(merged, brokers)
+			limitTeamReplicas(merged, brokers)
 			maps.DeleteFunc(merged, func(key, _ string) bool { return r.o.Config.Load().ControlsAccess(key) })
 		}
 
