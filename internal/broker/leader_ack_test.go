@@ -11,10 +11,13 @@ import (
 	"barnabas/internal/sys/vfs"
 	"barnabas/test/support/raw"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestARequestWithAcksOneFsyncsItsPartitionsTogether(t *testing.T) { produceWithoutTimeout(t, 1) }
+
+func TestARequestWithoutAcksFsyncsItsPartitionsTogether(t *testing.T) { produceWithoutTimeout(t, 0) }
 
 func TestTheFsyncOfAnOnlyReplicaDoesNotTimeOut(t *testing.T) { produceWithoutTimeout(t, -1) }
 
@@ -51,9 +54,21 @@ func produceWithoutTimeout(t *testing.T, acks int16) {
 		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: i, Records: batch})
 	}
 	// Its timeout is 0, which must not matter.
-	request := &kmsg.ProduceRequest{Version: 9, Acks: acks, Topics: []kmsg.ProduceRequestTopic{topic}}
+	request := &kmsg.ProduceRequest{Version: 9, Acks: 1, Topics: []kmsg.ProduceRequestTopic{topic}}
 	raw.Ask[*kmsg.ProduceResponse](t, c.seeds()[0], request) // creates the files
 	holding.Store(true)
+	if request.Acks = acks; acks == 0 {
+		records := make([]*kgo.Record, partitions)
+		for i := range records {
+			records[i] = &kgo.Record{Topic: "t", Partition: int32(i)}
+		}
+		client := c.client(kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+		if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitHighWatermarks("t", partitions, 2)
+		return
+	}
 	response := raw.Ask[*kmsg.ProduceResponse](t, c.seeds()[0], request)
 	if got := ended.Load(); got != partitions {
 		t.Errorf("the response came after %d fsyncs, want %d", got, partitions)

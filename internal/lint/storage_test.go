@@ -21,7 +21,7 @@ var partitionWriters = []string{
 var logDirectoryWriters = []string{
 	"cancelStranded", "creationFailed", "detach", "distrustPageCache", "markClean", "moveAside",
 	"persistSetAside", "prepareSetAside", "probeSpace", "readMarkers", "removeNow", "rescueHeld",
-	"resumeMoves", "retire", "save", "saveBootID",
+	"resumeMoves", "retire", "save", "saveBootID", "saveFlags",
 }
 
 var changesEntries = regexp.MustCompile(

@@ -33,6 +33,7 @@ type waitingAppends struct {
 	out     []*waitingAppend // their partitions have stepped out
 	changed time.Time        // when a partition last stepped out or came back
 	lanes   map[laneKey]*lane
+	own     semaphore.Semaphore
 
 	plainAt time.Time // when an append last needed no wait
 
@@ -43,7 +44,7 @@ type waitingAppends struct {
 // A lane bounds the threads and memory of appends. There is one for each disk and kind of wait, so
 // that a roll queues neither behind the first records of a large topic nor behind another disk.
 type lane struct {
-	slots    semaphore.Semaphore // holds a token for each append in progress
+	slots    semaphore.Semaphore // holds a token for each write or fsync in progress
 	outBytes int                 // of the appends in waitingAppends.out
 }
 
@@ -82,7 +83,7 @@ func (f *fetcher) appendData(c *followed, d *partitionData) {
 			return
 		}
 
-		at, err := c.p.appendFetched(c.epoch, d)
+		at, err := c.p.appendFetched(c.epoch, d, f.waiting.ownSlot())
 		f.appended(c, d, at, err)
 		return
 	}
@@ -96,7 +97,7 @@ func (f *fetcher) appendData(c *followed, d *partitionData) {
 
 	began := time.Now()
 	f.waiting.plainAt = began
-	at, err := c.p.appendFetched(c.epoch, d)
+	at, err := c.p.appendFetched(c.epoch, d, f.waiting.ownSlot())
 	c.slow = time.Since(began) >= slowAppend
 	f.appended(c, d, at, err)
 }
@@ -115,11 +116,9 @@ func (f *fetcher) beginAppend(c *followed, d *partitionData, wait storage.Wait) 
 	c.appending = true
 	f.waiting.begun = append(f.waiting.begun, a)
 	f.m.work.Go(func() {
-		a.lane.slots.Take()
 		began := time.Now()
-		a.at, a.err = c.p.appendFetched(c.epoch, &a.data)
+		a.at, a.err = c.p.appendFetched(c.epoch, &a.data, a.lane.slots)
 		a.took = time.Since(began)
-		a.lane.slots.Release()
 		close(a.done)
 		f.wakeUp()
 	})
@@ -128,6 +127,14 @@ func (f *fetcher) beginAppend(c *followed, d *partitionData, wait storage.Wait) 
 // mayUseResponse reports whether an append needs no copy of its records. If it steps out, it keeps the
 // whole response in memory. That is rare under sharedGrace, and happens to one response at a time.
 func (w *waitingAppends) mayUseResponse() bool { return w.allSync && len(w.out) == 0 }
+
+// ownSlot is for an append on the fetcher's goroutine, which must not queue behind any lane.
+func (w *waitingAppends) ownSlot() semaphore.Semaphore {
+	if w.own == nil {
+		w.own = semaphore.New(1)
+	}
+	return w.own
+}
 
 func (w *waitingAppends) lane(key laneKey) *lane {
 	if w.lanes == nil {

@@ -1,12 +1,14 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/semaphore"
 )
 
 var (
@@ -74,32 +76,27 @@ func positionOf(log *storage.Log) position {
 // savedSharedStart is the log start offset that a follower reports. Its leader confirms a deletion by that.
 func savedSharedStart(log *storage.Log) int64 { return min(log.SharedStart(), log.SavedStart()) }
 
-// appendFetched appends the leader's records, and adopts its high watermark
-// (ReplicaFetcherThread.processPartitionData).
-func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, err error) {
+// appendFetched appends the leader's records, waits for any fsync that they need, and adopts the leader's
+// high watermark (ReplicaFetcherThread.processPartitionData). slots bounds the writes and fsyncs.
+func (p *Partition) appendFetched(epoch int32, d *partitionData, slots semaphore.Semaphore) (at position, err error) {
 	set, err := wholeBatches(d.set)
 	if err != nil {
 		return at, err
 	}
-	err = p.following(epoch, func(log *storage.Log) error {
-		if end := log.EndOffset(); end != d.offset {
-			at = positionOf(log)
-			return fmt.Errorf("%w: %d, not %d", errEndMoved, end, d.offset)
-		}
-		p.matchedEpoch.Store(epoch)
-		if d.mayHaveMissed {
-			log.KeepLeadersStart(d.start)
-		}
 
-		if len(set) > 0 {
-			err := appendSet(log, set)
-			if errors.Is(err, storage.ErrDiskFull) { // retention frees nothing above the high watermark
-				p.setFollowerHW(log, min(d.hw, log.EndOffset()))
-			}
-			if err != nil {
-				return err
-			}
-		}
+	slots.Take()
+	at, err = p.writeFetched(epoch, d, set)
+	slots.Release()
+	if err != nil {
+		return at, err
+	}
+
+	// No role change waits for this. Whoever follows or leads next repeats it.
+	if err := p.log.Commit(context.Background(), slots); err != nil {
+		return at, err
+	}
+
+	err = p.following(epoch, func(log *storage.Log) error {
 		p.setFollowerHW(log, min(d.hw, log.EndOffset()))
 		at = positionOf(log)
 		if p.mayBeStale.Load() && at.end >= d.hw && (len(set) == 0 || at.epoch == epoch) {
@@ -110,11 +107,35 @@ func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, e
 	return at, err
 }
 
-// appendSet appends the leader's records. After DeleteRecords the leader's log may
+// writeFetched writes the whole batches of a response. It returns a position only with errEndMoved.
+func (p *Partition) writeFetched(epoch int32, d *partitionData, set []byte) (at position, err error) {
+	err = p.following(epoch, func(log *storage.Log) error {
+		if end := log.EndOffset(); end != d.offset {
+			at = positionOf(log)
+			return fmt.Errorf("%w: %d, not %d", errEndMoved, end, d.offset)
+		}
+		p.matchedEpoch.Store(epoch)
+		if d.mayHaveMissed {
+			log.KeepLeadersStart(d.start)
+		}
+		if len(set) == 0 {
+			return nil
+		}
+
+		err := appendSet(log, set)
+		if errors.Is(err, storage.ErrDiskFull) { // retention frees nothing above the high watermark
+			p.setFollowerHW(log, min(d.hw, log.EndOffset()))
+		}
+		return err
+	})
+	return at, err
+}
+
+// appendSet writes the leader's records, without their fsync. After DeleteRecords the leader's log may
 // start inside a batch, which is sent whole; an empty log then restarts at that batch
 // (Partition.appendRecordsToFollowerOrFutureReplica).
 func appendSet(log *storage.Log, set []byte) error {
-	info, err := log.AppendFollower(set)
+	info, err := log.WriteFollower(set)
 	end := log.EndOffset()
 	if !errors.Is(err, storage.ErrUnexpectedOffset) || log.StartOffset() < end || info.FirstOffset >= end || info.LastOffset < end {
 		return err
@@ -122,7 +143,7 @@ func appendSet(log *storage.Log, set []byte) error {
 	if err := log.TruncateFullyAndStartAt(info.FirstOffset); err != nil {
 		return err
 	}
-	_, err = log.AppendFollower(set)
+	_, err = log.WriteFollower(set)
 	return err
 }
 

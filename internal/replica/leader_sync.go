@@ -11,6 +11,7 @@ import (
 // fsync that it needs (invariant 20). So the append leaves that fsync to another goroutine. Meanwhile
 // the followers fetch and fsync, the request's other partitions begin theirs, and later appends
 // accumulate for the next one. A write with acks=1 does the same, and waits in Partition.AwaitSync.
+// One with acks=0, a link and a restore wait only in Partition.KeepPaceWithDisk.
 
 // maxLeaderSyncs is how many of these fsyncs run at once in a log directory. Each holds a thread.
 const maxLeaderSyncs = 16
@@ -48,11 +49,9 @@ func (s *leaderSyncs) request(p *Partition) {
 }
 
 func (s *leaderSyncs) sync(ctx context.Context, p *Partition, slots semaphore.Semaphore) {
-	if slots.Acquire(ctx) != nil {
-		return
-	}
-	err := p.log.Flush()
-	slots.Release()
+	written := p.log.AppendedBytes()
+	err := p.log.Commit(ctx, slots)
+	p.syncedBytes.Store(written)
 
 	// Before the offsets are read, so that each append is either seen below or makes its own request.
 	p.syncRequested.Store(false)
@@ -66,6 +65,21 @@ func (s *leaderSyncs) sync(ctx context.Context, p *Partition, slots semaphore.Se
 	}
 	p.advance(durable, Unknown)
 	p.completeAcks() // those of AwaitSync
+}
+
+// maxUnawaited is how many bytes of a partition may wait for their fsync while no request does.
+const maxUnawaited = 4 << 20
+
+// KeepPaceWithDisk follows an append whose sender waits for no acknowledgement. It waits for the
+// fsync if too much does, which keeps that sender from outrunning the disk.
+func (p *Partition) KeepPaceWithDisk() error {
+	written := p.log.AppendedBytes()
+	if written-p.syncedBytes.Load() <= maxUnawaited || p.log.CommitEnd() >= p.log.EndOffset() {
+		return nil
+	}
+	err := p.log.Flush()
+	p.syncedBytes.Store(written)
+	return err
 }
 
 // close waits for the fsyncs in progress. The caller has canceled Manager.ctx.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -115,6 +116,31 @@ func TestALeaderFsyncsItsPartitionsTogether(t *testing.T) {
 			l.finishFsync(nil)
 		}
 		l.want(partitions, acknowledged...)
+	})
+}
+
+func TestASenderThatAwaitsNothingCannotOutrunTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newSyncingLeader(t, 1, []int32{1}, "log.flush.visible.topics", ".*")
+		p := l.partitions[0]
+		write := func(size int) {
+			request := storage.AppendRequest{Records: batch(t, 0, 0, strings.Repeat("v", size)), LogAppendTime: -1, DeferSync: true}
+			if _, err := p.log.Append(request); err != nil {
+				t.Error(err)
+			}
+			if err := p.KeepPaceWithDisk(); err != nil {
+				t.Error(err)
+			}
+		}
+		write(maxUnawaited / 2)
+		l.want(0)
+
+		go write(maxUnawaited / 2)
+		synctest.Wait()
+		l.want(1)
+		l.finishFsync(nil)
+		write(1)
+		l.want(1)
 	})
 }
 

@@ -106,8 +106,9 @@ func (m Mirror) AppendBatches(set []byte) error {
 		return err
 	}
 	m.CountAppend(&info, len(set))
-	m.advance(info.LastOffset+1, len(set))
-	return nil
+	info.SyncDeferred = m.log.CommitEnd() <= info.LastOffset
+	m.appended(&info, len(set))
+	return m.KeepPaceWithDisk()
 }
 
 // RaiseStart deletes the committed records below an offset. If that is beyond the log end

@@ -46,8 +46,8 @@
 //	appending          append.go append_wait.go append_duplicate.go roll_without_fsync.go
 //	reading            read.go read_ahead.go read_budget.go read_limit.go read_whole.go read_verify.go
 //	                   search.go
-//	flushing           flush.go flush_quiet.go flush_stagger.go fsync_before_ack.go writeback.go
-//	                   first_indexes.go
+//	flushing           flush.go flush_quiet.go flush_stagger.go fsync_before_ack.go fsync_flags.go
+//	                   commit.go writeback.go first_indexes.go
 //	periodic work      background.go
 //	loading            load.go loader.go recover.go lastbatch.go spans_import.go
 //	restarts and loss  shutdown.go previous_run.go pagecache.go lost_tail.go lost_since_shutdown.go
@@ -158,8 +158,8 @@
 //  30. Beside a journal, the manifest's file lists no segment that was removed or replaced,
 //     and no damage is saved to a journal. Release 0.4.0 reads only that file.
 //  31. With log.flush.transactions, CommitEnd passes a transactional batch, a marker or a batch of
-//     __transaction_state only once it is fsynced, and only an append with DeferSync returns before that.
-//  32. A directory has the record of that setting only while invariant 31 holds for all that it
+//     __transaction_state only once it is fsynced, and only WriteFollower or DeferSync returns before that.
+//  32. A directory has a flag of package checkpoint only while it holds for all that the directory
 //     has served or inherited.
 //  33. Retention neither deletes a record above the high watermark nor raises that. To free the
 //     rest of its segment, it first makes a copy of those records durable; see retention_trim.go.

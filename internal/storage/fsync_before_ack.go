@@ -31,9 +31,9 @@ func (d *logDir) openSynced(entries []fs.DirEntry) {
 	}
 }
 
-// saveSynced updates syncedFile. Only the manager's tick calls it.
+// saveSynced updates syncedFile, and visits the logs only after one has changed. Only the manager's tick calls it.
 func (d *logDir) saveSynced() {
-	if !d.syncedDue.Swap(false) {
+	if d.syncsAll || !d.syncedDue.Swap(false) {
 		return
 	}
 
@@ -42,14 +42,13 @@ func (d *logDir) saveSynced() {
 		if l.dir() != d {
 			continue
 		}
-		if l.flushFirst(l.config.Load()) {
-			d.syncedDue.Store(true) // its entry also depends on its flushes and moves
-		}
 		if _, listed := d.wasSynced[l.tp]; listed {
 			l.syncedFrom.Store(1) // what it has not fsynced was never acknowledged
 		}
 		if l.syncsBeforeAck() {
 			entries = append(entries, checkpoint.Entry{Partition: l.tp})
+		} else if l.flushFirst(l.config.Load()) {
+			d.syncedDue.Store(true) // its entry follows its next flush, or the end of its move
 		}
 	}
 	d.wasSynced = nil

@@ -238,22 +238,6 @@ func (l *Log) EndOffset() int64 {
 	return l.segments.End()
 }
 
-// CommitEnd returns the offset up to which this replica's records may count as
-// replicated: the log end offset, or the flushed offset with flush.messages=1, for
-// log.flush.visible.topics, and while a transactional batch waits for its fsync.
-func (l *Log) CommitEnd() int64 {
-	if l.flushFirst(l.config.Load()) {
-		_ = l.ready() // also on failure, since that may be the fsync's
-		return min(l.flushed.Load(), l.EndOffset())
-	}
-	end := l.EndOffset() // first, so that syncDue covers every batch below it
-	due := l.syncDue.Load()
-	if flushed := l.flushed.Load(); flushed < due {
-		return min(flushed, end)
-	}
-	return end
-}
-
 // SyncsEachAppend reports whether each append waits for its fsync.
 func (l *Log) SyncsEachAppend() bool { return l.flushFirst(l.config.Load()) }
 

@@ -162,7 +162,7 @@ func Open(o Options) (*Manager, error) {
 	// interrupted recovery is repeated with the same checks (invariant 19).
 	for _, d := range m.dirs {
 		d.saveBootID(o.BootID)
-		d.recordSyncedTransactions()
+		d.saveFlags()
 		if d.Online() {
 			d.checkSpace()
 		}
@@ -219,7 +219,7 @@ func (m *Manager) openDir(d *logDir) error {
 	if err != nil {
 		return err
 	}
-	d.voidSyncedTransactions()
+	m.voidFlags(d)
 	for _, tp := range f.partitions {
 		l := m.foundLog(&f, tp, newHome(d, tp.String()))
 		if other, ok := m.mu.logs[tp]; ok {

@@ -125,6 +125,7 @@ func (m *Manager) beginMove(l, c *Log) {
 	m.placed = nil
 	mv := &move{log: l, copy: c, stop: make(chan struct{})}
 	l.move.Store(mv)
+	l.dir().logsChanged()
 	m.mu.Lock()
 	m.mu.moves[l.tp] = mv
 	delete(m.mu.preferred, l.tp)

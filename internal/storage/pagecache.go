@@ -43,7 +43,7 @@ func (d *logDir) saveBootID(boot string) {
 	if d.sameCache || !d.Online() {
 		return
 	}
-	if boot == "" && !d.syncsTransactions {
+	if boot == "" && d.wantedFlags() == 0 {
 		return
 	}
 	for _, l := range d.logs() {
@@ -54,8 +54,8 @@ func (d *logDir) saveBootID(boot string) {
 	name := filepath.Join(d.Path(), layout.BootFile)
 	id := []byte(pageCacheID(d.FS(), d.Path(), boot) + "\n")
 	var err error
-	if d.syncsTransactions {
-		// A missing file announces a restore, which aborts transactions. No power loss may look like one.
+	if d.wantedFlags() != 0 {
+		// A missing file announces a restore, which voids the flags. No power loss may look like one.
 		err = vfs.WriteFileAtomic(d.FS(), name, id, 0o644, true)
 	} else {
 		err = vfs.WriteFile(d.FS(), name, id, 0o644)

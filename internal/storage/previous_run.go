@@ -23,9 +23,11 @@ type Survey struct {
 	distrusted map[string]string             // the reason, by absolute path
 	ends       map[wire.TopicPartition]int64 // offsets that the logs had reached
 	fsynced    map[wire.TopicPartition]int64 // their recovery points
-	// synced has the content of syncedFile for the directories whose only sign of loss is
+	// synced has the logs that fsynced each record, for the directories whose only sign of loss is
 	// that their page cache is gone.
 	synced map[string]map[wire.TopicPartition]int64
+	// syncedAll has the directories whose entry in synced rests on checkpoint.SyncsAll.
+	syncedAll map[string]bool
 	// syncedTransactions has the directories that fsynced their transactions, and show no sign of
 	// loss but a lost page cache.
 	syncedTransactions map[string]bool
@@ -68,6 +70,7 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		fsynced:    map[wire.TopicPartition]int64{},
 		synced:     map[string]map[wire.TopicPartition]int64{},
 
+		syncedAll:          map[string]bool{},
 		syncedTransactions: map[string]bool{},
 		hasBootID:          map[string]bool{},
 	}
@@ -93,9 +96,7 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		for _, name := range []string{layout.HighWatermarkFile, layout.RecoveryPointFile} {
 			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
 			offsets, err := file.Read()
-			if file.SyncsTransactions() {
-				s.trustTransactions(fsys, dir)
-			}
+			s.trustFlags(fsys, dir, file.Flags())
 			if err != nil {
 				s.Distrust(dir, name+" is unreadable")
 			}
@@ -110,12 +111,41 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 	return s, nil
 }
 
-// trustTransactions accepts a directory's record of log.flush.transactions, unless the boot id is missing.
-// Operators remove that file to announce a restore, and the broker does after an I/O error.
-func (s Survey) trustTransactions(fsys vfs.FS, dir string) {
+// trustFlags accepts a directory's flags, unless the boot id is missing. Operators remove that file to
+// announce a restore, and the broker does after an I/O error.
+func (s Survey) trustFlags(fsys vfs.FS, dir string, flags checkpoint.Flags) {
+	if flags == 0 {
+		return
+	}
 	hasBootID, _ := vfs.Exists(fsys, filepath.Join(dir, layout.BootFile))
-	if abs, err := filepath.Abs(dir); err == nil && hasBootID {
-		s.syncedTransactions[abs] = true
+	abs, err := filepath.Abs(dir)
+	if err != nil || !hasBootID {
+		return
+	}
+
+	s.syncedTransactions[abs] = flags&checkpoint.SyncsTransactions != 0
+	if _, rebooted := s.synced[abs]; rebooted && flags&checkpoint.SyncsAll != 0 {
+		s.synced[abs] = partitionsIn(fsys, dir)
+		s.syncedAll[abs] = true
+	}
+}
+
+// partitionsIn lists a log directory in the form of readSynced. An unreadable one goes offline.
+func partitionsIn(fsys vfs.FS, dir string) map[wire.TopicPartition]int64 {
+	logs := map[wire.TopicPartition]int64{}
+	entries, _ := fsys.ReadDir(dir)
+	for _, e := range entries {
+		if tp, ok := layout.ParsePartitionDir(e.Name()); ok {
+			logs[tp] = 0
+		}
+	}
+	return logs
+}
+
+// DistrustSyncsAll voids every directory's record that all of its logs fsynced each batch.
+func (s Survey) DistrustSyncsAll() {
+	for dir := range s.syncedAll {
+		clear(s.synced[dir])
 	}
 }
 
@@ -233,7 +263,7 @@ func (s Survey) signsIn(l *Log) Loss {
 		return Loss{Certain: true, Reason: reason, Reboot: onlyUnsynced}
 	}
 
-	stillListed := listed && l.flushFirst(l.config.Load())
+	stillListed := listed && (s.syncedAll[l.Dir()] || l.flushFirst(l.config.Load()))
 	keptAcknowledged := s.distrusted[l.Dir()] == "" || stillListed || onlyTransactions
 	if l.lostTail.atLeast(tailDropped) { // the checkpoints lag
 		torn := !l.lostTail.atLeast(tailCorrupt)

@@ -7,9 +7,9 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// The first record of a partition waits for two fsyncs that make its topic id durable. With thousands
-// of new partitions, those are most of what their first records cost. So the first of them has the
-// file system synced once in the background, which covers the ids of all others.
+// The first record of a partition waits for three fsyncs that make its topic id and its directory's
+// name durable. With thousands of new partitions, those are most of what their first records cost. So
+// the first of them has the file system synced once in the background, which covers all others.
 
 // idScanInterval bounds how often the logs of a directory are searched for unsynced ids.
 const idScanInterval = time.Second
@@ -36,7 +36,7 @@ func (d *logDir) syncNewTopicIDs() {
 			continue
 		}
 		if l.dir() == d && d.Online() {
-			l.topicID.MarkSynced(version)
+			l.topicID.MarkSynced(l.files(), version)
 		}
 		l.maintenance.Unlock()
 	}

@@ -41,3 +41,22 @@ func TestOneSyncCoversTheTopicIDsOfManyNewPartitions(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstRecordOfOneOfManyNewPartitionsCostsTwoFsyncs(t *testing.T) {
+	anyName := func(string) bool { return true }
+	fsys, ofFiles := countOf(vfs.NewMem(), vfs.OpSync, anyName)
+	fsys, ofDirectories := countOf(fsys, vfs.OpSyncDir, anyName)
+	m := open(t, fsyncing(t, allTopics, fsys, newClock()))
+	defer m.Close()
+	for i := range int32(2 * disk.FewLogs) {
+		_, err := m.Create(wire.TopicPartition{Topic: "t", Partition: i}, wire.UUID{1}, nil)
+		must(t, err)
+	}
+	m.dirs[0].syncNewTopicIDs()
+
+	*ofFiles, *ofDirectories = 0, 0
+	appendPlain(t, m.Logs()[0], 1, 1, "v")
+	if *ofFiles != 1 || *ofDirectories != 1 {
+		t.Errorf("fsyncs of %d files and %d directories, want one each", *ofFiles, *ofDirectories)
+	}
+}

@@ -30,39 +30,6 @@ func (l *Log) syncTransactions(below int64) error {
 	return l.flushTo(due)
 }
 
-// recordSyncedTransactions fsyncs the transactional batches that recovery has found, and then records
-// that the directory fsyncs them all. Open calls it.
-func (d *logDir) recordSyncedTransactions() {
-	if !d.syncsTransactions || !d.Online() {
-		return
-	}
-	for _, l := range d.logs() {
-		// The other logs were fsynced by a clean shutdown, or cannot serve.
-		if l.dir() != d || l.state.Load() != loaded {
-			continue
-		}
-		if l.syncTransactions(l.EndOffset()) != nil {
-			return // the directory is offline
-		}
-	}
-	if err := d.highWatermarks.SetSyncsTransactions(true); err != nil {
-		d.failUnlessFull(err) // the first checkpoint that finds space has the record
-	}
-}
-
-// voidSyncedTransactions removes the record of an earlier run if the setting is off now. Open calls it
-// before any log is loaded.
-func (d *logDir) voidSyncedTransactions() {
-	if d.syncsTransactions {
-		return
-	}
-	err := d.highWatermarks.SetSyncsTransactions(false)
-	if err != nil && d.failUnlessFull(err) {
-		d.syncsTransactions = true // so that the record stays true
-		d.log.Warn("the disk is full; log.flush.transactions stays on until the broker restarts", "dir", d.Path())
-	}
-}
-
 // TransactionsEnd returns a position beyond which the log has no transactional batch. It is durable, so
 // it holds after another power loss. It is for a log whose Loss has KeptTransactions.
 func (l *Log) TransactionsEnd() wire.TransactionsEnd {

@@ -26,6 +26,7 @@ import (
 //	origin=BOOT_ID/DEVICE/INODE
 //	volume=FSID/INODE       empty on a block device
 //	fsync.transactions=true log.flush.transactions; releases before 0.6.0 omit it
+//	fsync.all=true          every topic is fsynced; releases before 0.13.0 omit it
 //	abandoned=true          only if the broker exited while ZooKeeper was unreachable
 const sessionFile = ".barnabas_session"
 
@@ -39,6 +40,7 @@ type savedSession struct {
 	abandoned bool
 
 	syncsTransactions bool
+	syncsAll          bool
 }
 
 func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
@@ -66,6 +68,8 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 			s.volume = value
 		case "fsync.transactions":
 			s.syncsTransactions = value == "true"
+		case "fsync.all":
+			s.syncsAll = value == "true"
 		case "abandoned":
 			s.abandoned = value == "true"
 		}
@@ -79,9 +83,9 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 // saveSession fsyncs the file. After a power loss, the next run would otherwise take its own
 // registration for that of another directory, and distrust even the logs that fsync each record.
 func (m *Member) saveSession() {
-	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\nvolume=%s\nfsync.transactions=%t\n",
+	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\nvolume=%s\nfsync.transactions=%t\nfsync.all=%t\n",
 		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin(), m.volume(),
-		m.o.Config.Bool("log.flush.transactions"))
+		m.o.Config.Bool("log.flush.transactions"), m.logs.SyncsAll())
 	repeated := m.saveAgain != nil
 	m.saveAgain = nil
 	err := vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(text), 0o600, true)

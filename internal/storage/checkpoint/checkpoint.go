@@ -114,10 +114,9 @@ type OffsetFile struct {
 	synced bool    // last is durable
 
 	checksummed bool
-	outdated    bool // the checksum or transactionsEntry is missing or wrong
+	outdated    bool // the checksum or a flag is missing or wrong
 	integrity   Integrity
-
-	syncsTransactions bool // see transactionsEntry
+	flags       Flags
 }
 
 // NewOffsetFile returns the checkpoint at path, without reading it.
@@ -139,8 +138,7 @@ func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.path, err)
 	}
-	_, c.syncsTransactions = offsets[transactionsEntry]
-	delete(offsets, transactionsEntry)
+	c.flags = takeFlags(offsets)
 	c.integrity = verify(data, offsets)
 	c.last, c.outdated = SortedEntries(offsets), c.checksummed && c.integrity != Intact
 	return offsets, nil

@@ -46,10 +46,7 @@ func (c *OffsetFile) format(entries []Entry) []byte {
 	if c.checksummed && len(entries) > 0 {
 		entries = append([]Entry{{checksumEntry, checksum(entries)}}, entries...)
 	}
-	if c.syncsTransactions {
-		entries = append(entries, Entry{Partition: transactionsEntry})
-	}
-	return FormatOffsets(entries)
+	return FormatOffsets(c.flags.appendEntries(entries))
 }
 
 // verify removes the checksum from the entries of a file and compares it with the others.

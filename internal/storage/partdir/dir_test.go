@@ -108,7 +108,7 @@ func TestASyncDoesNotCoverATopicIDThatWasWrittenAfterIt(t *testing.T) {
 	d.Must(id.Write(&d.Dir, wire.UUID{1}))
 	before := id.Version()
 	d.Must(id.Write(&d.Dir, wire.UUID{1}))
-	id.MarkSynced(before)
+	id.MarkSynced(&d.Dir, before)
 	d.Must(id.Sync(&d.Dir))
 	if got, err := metafile.ReadTopicID(d.AfterPowerLoss(), d.Path()); got != (wire.UUID{1}) || id.Unsynced() {
 		t.Errorf("a power loss leaves %v: %v", got, err)

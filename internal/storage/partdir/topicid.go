@@ -75,9 +75,11 @@ type TopicIDVersion struct{ id *wire.UUID }
 // Version precedes a sync of the whole file system.
 func (t *TopicID) Version() TopicIDVersion { return TopicIDVersion{t.id.Load()} }
 
-// MarkSynced follows that sync. It does nothing if the file was written again (invariant 5).
-func (t *TopicID) MarkSynced(v TopicIDVersion) {
+// MarkSynced follows that sync, which has also covered the name of the file's directory. It does nothing
+// if the file was written again (invariant 5).
+func (t *TopicID) MarkSynced(d *Dir, v TopicIDVersion) {
 	if t.Version() == v {
 		t.unsynced.Store(false)
+		d.nameUnsynced.Store(false)
 	}
 }

@@ -1,0 +1,60 @@
+package checkpoint
+
+import (
+	"slices"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// Flags, in the high watermark checkpoint, record how the log directory makes its records durable.
+// Each is an entry with a name that no topic can have, so Kafka and releases that do not know it
+// drop it with their first checkpoint. The checksum omits them, as those releases expect of such a name.
+type Flags uint8
+
+// The flags.
+const (
+	SyncsTransactions Flags = 1 << iota // each transactional batch is durable before it counts as replicated
+	SyncsAll                            // so is each batch of every log, present or future
+)
+
+var flagEntries = []struct {
+	flag Flags
+	name wire.TopicPartition
+}{
+	{SyncsAll, wire.TopicPartition{Topic: "#fsync-all"}},
+	{SyncsTransactions, wire.TopicPartition{Topic: "#fsync-transactions"}},
+}
+
+// Flags returns what Read has found, or SaveFlags has set.
+func (c *OffsetFile) Flags() Flags { return c.flags }
+
+// SaveFlags durably replaces the flags, and keeps the offsets that were read. After an error, the next
+// Write makes the change.
+func (c *OffsetFile) SaveFlags(flags Flags) error {
+	if c.flags == flags {
+		return nil
+	}
+	c.flags = flags
+	c.outdated = true
+	return c.Write(slices.Values(c.last), true)
+}
+
+// takeFlags removes the flags from the entries of a file.
+func takeFlags(offsets map[wire.TopicPartition]int64) (flags Flags) {
+	for _, e := range flagEntries {
+		if _, found := offsets[e.name]; found {
+			flags |= e.flag
+			delete(offsets, e.name)
+		}
+	}
+	return flags
+}
+
+func (f Flags) appendEntries(entries []Entry) []Entry {
+	for _, e := range flagEntries {
+		if f&e.flag != 0 {
+			entries = append(entries, Entry{Partition: e.name})
+		}
+	}
+	return entries
+}
