@@ -79,6 +79,7 @@ type run struct {
 
 	lacksTimestamps bool // the sink has been warned of a record without one
 	lacksDeleted    bool // the sink has been warned of records that were deleted before they were read
+	lacksUnstable   bool // the sink has been warned of records that an open transaction holds back
 }
 
 func newRun(q Query, client *kgo.Client, sink Sink) *run {
@@ -119,10 +120,8 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 	}
 
 	r.warnOfFilter()
-	if q.Filter != nil {
-		for _, field := range q.Filter.UnknownFields() {
-			r.warnOnce("None of the searched records has the field %q.", field)
-		}
+	for _, warning := range r.search.FieldWarnings() {
+		r.warnOnce("%s", warning)
 	}
 
 	err = cmp.Or(err, unavailable(logs), r.unsearched())
@@ -165,6 +164,7 @@ func (r *run) spans(logs []partitionLog) (spans []Span) {
 		hidden += max(0, l.highWatermark-l.To)
 	}
 	if hidden > 0 {
+		r.lacksUnstable = true
 		r.warnOnce("An open transaction holds back the last %d offsets of %s.", hidden, r.Topic)
 	}
 	return spans
@@ -304,14 +304,8 @@ func (r *run) unsearched() error {
 }
 
 func (r *run) warnOfFilter() {
-	if r.Filter != nil && r.Filter.Note() != "" {
-		r.warnOnce("%s", r.Filter.Note())
-	}
-	if err := r.search.DecodeErr; err != nil {
-		r.warnOnce("Matches may be missing, because some values could not be decoded: %v.", err)
-	}
-	if doubt := r.search.Doubt; doubt != "" {
-		r.warnOnce("Matches may be missing, because some records have an uncertain schema: %s.", doubt)
+	for _, warning := range r.search.FilterWarnings() {
+		r.warnOnce("%s", warning)
 	}
 }
 

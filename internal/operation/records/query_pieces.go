@@ -30,6 +30,7 @@ func (q Query) Plan(ctx context.Context, client *kgo.Client, sink Sink) (Plan, e
 	}
 
 	plan := Plan{TopicID: r.topicID, Spans: r.spans(logs)}
+	plan.Incomplete = r.lacksUnstable
 	if err := unavailable(logs); err != nil {
 		if !isTransient(err) {
 			return Plan{}, err

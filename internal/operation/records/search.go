@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -71,6 +72,31 @@ func (s *Search) selects(ctx context.Context, r *Record) bool {
 	s.RegistryErr = cmp.Or(s.RegistryErr, RegistryError(r.DecodedValue), RegistryError(r.DecodedKey))
 	s.Doubt = cmp.Or(s.Doubt, r.DecodedValue.Doubt, r.DecodedKey.Doubt)
 	return false
+}
+
+// FilterWarnings says why the filter may have rejected records that were meant to match.
+func (s *Search) FilterWarnings() (warnings []string) {
+	if s.Filter != nil && s.Filter.Note() != "" {
+		warnings = append(warnings, s.Filter.Note())
+	}
+	if s.DecodeErr != nil {
+		warnings = append(warnings, fmt.Sprintf("Matches may be missing, because some values could not be decoded: %v.", s.DecodeErr))
+	}
+	if s.Doubt != "" {
+		warnings = append(warnings, fmt.Sprintf("Matches may be missing, because some records have an uncertain schema: %s.", s.Doubt))
+	}
+	return warnings
+}
+
+// FieldWarnings names the fields of the filter that no record has had. A later record can withdraw one.
+func (s *Search) FieldWarnings() (warnings []string) {
+	if s.Filter == nil {
+		return nil
+	}
+	for _, field := range s.Filter.UnknownFields() {
+		warnings = append(warnings, fmt.Sprintf("None of the searched records has the field %q.", field))
+	}
+	return warnings
 }
 
 // RegistryError returns the error of a decoding, unless the cause lies in the data.
