@@ -22,6 +22,7 @@ type configRow struct {
 	ReadOnly      bool    `json:"readOnly"`
 	Destructive   bool    `json:"destructive"`
 	Documentation *string `json:"documentation"`
+	Prerequisite  string  `json:"prerequisite"` // a command without which the cluster is known to reject any value
 }
 
 func configResource(kind, name string) (kmsg.ConfigResourceType, error) {
@@ -60,7 +61,10 @@ func getConfigs(r *request) (any, error) {
 		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Name, b.Name)) // overrides first
 	})
 	for _, c := range described {
-		rows = append(rows, configRow{c.Name, c.Value, c.Source.String(), c.IsSensitive, c.ReadOnly, deletesRecords(c.Name), c.Documentation})
+		rows = append(rows, configRow{c.Name, c.Value, c.Source.String(), c.IsSensitive, c.ReadOnly, deletesRecords(c.Name), c.Documentation, ""})
+	}
+	if kind == kmsg.ConfigResourceTypeTopic {
+		rows = append(rows, r.unsetValidationConfigs(rows)...)
 	}
 	return rows, nil
 }
@@ -81,7 +85,7 @@ func deniesConfigs(t topicMetadata) bool {
 // convertUnit turns a value such as 7d into the number that brokers take, as the commands do. The
 // kind is "topic", "group" or "broker".
 func convertUnit(kind, key, text string) (string, error) {
-	value, err := units.Convert(units.FindDefinition(kind+"s", key), text)
+	value, err := units.Convert(units.FindDefinition(kind+"s", key), strings.TrimSpace(text))
 	if err != nil {
 		return "", invalid("%s=%s %v.", key, text, err)
 	}

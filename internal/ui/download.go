@@ -92,7 +92,7 @@ func (r *request) downloadQuery(decoded bool) (q records.Query, err error) {
 		return q, errNoStart
 	}
 
-	if text := r.query.Get("filter"); text != "" {
+	if text := r.filterText(); text != "" {
 		q.Filter = schema.NewFilter(text, r.query.Get("case") != "")
 	}
 	if q.Filter == nil && !decoded {

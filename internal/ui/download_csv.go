@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -18,10 +19,23 @@ type csvFormat struct{ columns columns }
 // head returns the row of titles. Without the byte order mark, Excel does not read the file as UTF-8.
 func (f *csvFormat) head() string {
 	head := bytes.NewBufferString("\uFEFFpartition,offset,timestamp,key")
-	for _, name := range f.columns {
-		writeCell(head, []byte(name))
+	for _, title := range f.columnTitles() {
+		writeCell(head, []byte(title))
 	}
 	return head.String() + ",value,headers\r\n"
+}
+
+// columnTitles names a field such as "key" as a filter would, "value.key". A program that reads the
+// file by its titles would otherwise lose one of two columns.
+func (f *csvFormat) columnTitles() (titles []string) {
+	fixed := []string{"partition", "offset", "timestamp", "key", "value", "headers"}
+	for _, title := range f.columns {
+		for slices.Contains(fixed, title) || slices.Contains(titles, title) {
+			title = "value." + title
+		}
+		titles = append(titles, title)
+	}
+	return titles
 }
 
 func (f *csvFormat) write(w *bytes.Buffer, r records.Record) {

@@ -75,7 +75,7 @@ func (r *request) positionArguments(t topicMetadata) (commands [][]string, err e
 // filterArguments returns the filter of the search. It applies to decoded records, so the command
 // must decode them as the UI does.
 func (r *request) filterArguments(topic string) (arguments []string, err error) {
-	filter := r.query.Get("filter")
+	filter := r.filterText()
 	if filter == "" {
 		return nil, nil
 	}

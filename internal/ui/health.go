@@ -78,7 +78,7 @@ func (r *request) gatherEvidence(metadata ...topicMetadata) (e evidence) {
 
 // silentBrokers returns the registered brokers that do not respond, and whether the metadata is stale.
 func (r *request) silentBrokers() (silent []int32, stale bool) {
-	meta, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(r.ctx, r.anyBroker())
+	meta, err := r.brokerMetadata()
 	if err != nil {
 		return nil, true
 	}

@@ -32,15 +32,20 @@ type search struct {
 	columns  columns
 	fields   fieldNames // nil unless the request asks for them
 
-	Records    []recordView `json:"records"`
-	Scanned    int64        `json:"scanned"`
-	Remaining  int64        `json:"remaining"` // offsets that Cursor leads to
-	Cursor     string       `json:"cursor"`    // of the next page; empty on the last
-	Ends       string       `json:"ends"`      // a live tail passes it back as "after"
-	Warnings   []string     `json:"warnings"`
-	Conditions bool         `json:"conditions"` // the filter compares fields
-	FilterNote string       `json:"filterNote"` // why a condition could not be applied
+	Records       []recordView `json:"records"`
+	Scanned       int64        `json:"scanned"`
+	Remaining     int64        `json:"remaining"` // offsets that Cursor leads to
+	Cursor        string       `json:"cursor"`    // of the next page; empty on the last
+	More          bool         `json:"more"`      // Cursor is known to lead to a match
+	Ends          string       `json:"ends"`      // a live tail passes it back as "after"
+	Warnings      []string     `json:"warnings"`
+	Conditions    bool         `json:"conditions"`    // the filter compares fields
+	FilterNote    string       `json:"filterNote"`    // why the filter may have missed records
+	UnknownFields []string     `json:"unknownFields"` // a sentence for each field of the filter that no record had
 }
+
+// filterText returns the query's filter. Spaces at its ends are invisible in the box, so they do not count.
+func (r *request) filterText() string { return strings.TrimSpace(r.query.Get("filter")) }
 
 // getRecords also serves the live tail: the newest page after the previous ends.
 // A fast topic therefore costs no more than a slow one.
@@ -69,7 +74,7 @@ func (r *request) searchPage(fields fieldNames) (*search, error) {
 	}
 
 	budget := requestTimeout / 2
-	if text := r.query.Get("filter"); text != "" {
+	if text := r.filterText(); text != "" {
 		budget = searchTime
 		s.scanner.Filter = schema.NewFilter(text, r.query.Get("case") != "")
 		s.Conditions = s.scanner.Filter.HasConditions()
@@ -93,6 +98,7 @@ func (r *request) searchPage(fields fieldNames) (*search, error) {
 		merged := records.Merge(s.Records, found, s.precedes)
 		s.Records = merged[:min(len(merged), pageSize)]
 		for _, surplus := range merged[len(s.Records):] { // left for the next page
+			s.More = true
 			if p := byPartition[surplus.Partition]; s.backward {
 				p.To = max(p.To, surplus.Offset+1)
 			} else {
@@ -112,12 +118,8 @@ func (r *request) searchPage(fields fieldNames) (*search, error) {
 
 	s.Scanned = s.scanner.Scanned
 	s.Cursor = s.next.String()
-	if s.scanner.Filter != nil {
-		s.FilterNote = s.scanner.Filter.Note()
-	}
-	if s.scanner.Doubt != "" {
-		s.FilterNote = strings.TrimSpace(s.FilterNote + " Some records have an uncertain schema: " + s.scanner.Doubt + ".")
-	}
+	s.FilterNote = strings.Join(s.scanner.FilterWarnings(), " ")
+	s.UnknownFields = array(s.scanner.FieldWarnings())
 	return s, nil
 }
 
@@ -181,14 +183,14 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 	return spans, nil
 }
 
-// scan takes up to a page of matches from one end of p.
+// scan takes up to a page of matches from one end of p, and one beyond it, which shows that more follow.
 func (s *search) scan(p *records.Span) (found []recordView, err error) {
 	if s.backward {
-		return records.Backward(s.ctx, &s.scanner, p, pageSize, s.preview)
+		return records.Backward(s.ctx, &s.scanner, p, pageSize+1, s.preview)
 	}
 	err = s.scanner.Forward(s.ctx, p, func(r records.Record) bool {
 		found = append(found, s.preview(r))
-		return len(found) < pageSize
+		return len(found) <= pageSize
 	})
 	return found, err
 }

@@ -2,9 +2,15 @@ package ui
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/security/acl"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var validationKeys = []string{config.ValidateKeysKey, config.ValidateValuesKey, config.ValidationLevelKey, config.ValidationActionKey}
@@ -29,6 +35,43 @@ func parseValidation(values map[string]string) *validation {
 		Level:  cmp.Or(values[config.ValidationLevelKey], config.LevelID),
 		Action: cmp.Or(values[config.ValidationActionKey], "reject"),
 	}
+}
+
+// unsetValidationConfigs returns the settings of schema validation that a topic's rows lack. Brokers
+// describe those only once they are set, because Kafka does not have them.
+func (r *request) unsetValidationConfigs(described []configRow) (rows []configRow) {
+	r, cancel := r.detail()
+	defer cancel()
+	meta, err := r.brokerMetadata()
+	if err != nil || r.software(meta.ControllerID) != "Barnabas" {
+		return nil
+	}
+
+	prerequisite := r.commandToEnableValidation(meta.ControllerID)
+	for _, d := range config.TopicDefinitions() {
+		isDescribed := slices.ContainsFunc(described, func(row configRow) bool { return row.Name == d.Name })
+		if config.IsSchemaKey(d.Name) && !isDescribed {
+			rows = append(rows, configRow{
+				Name: d.Name, Value: &d.Default, Source: kmsg.ConfigSourceDefaultConfig.String(),
+				Documentation: &d.Doc, Prerequisite: prerequisite,
+			})
+		}
+	}
+	return rows
+}
+
+// commandToEnableValidation returns "" unless a broker says that it has schema validation off. If it
+// cannot be asked, its rejection of a change names the same command.
+func (r *request) commandToEnableValidation(broker int32) string {
+	if !r.may(acl.DescribeConfigs) {
+		return ""
+	}
+	query := configs.Query{Keys: []string{config.SchemaValidationKey}}
+	described := configs.DescribeMany(r.ctx, r.kafka, configs.Brokers(broker), query)[0]
+	if described.Err != nil || described.Values()[config.SchemaValidationKey] == "true" {
+		return ""
+	}
+	return strings.ReplaceAll(config.EnableSchemaValidation, "--bootstrap-server HOST:PORT", r.connection().Options())
 }
 
 // takesPlainJSON reports whether a topic would reject a key or a value that has a schema id.

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -12,6 +13,7 @@ import (
 type topicRow struct {
 	health
 	Name     string `json:"name"`
+	ID       string `json:"id"` // differs once the topic has been deleted and created again
 	Internal bool   `json:"internal"`
 	Replicas int    `json:"replicas"`
 	Records  int64  `json:"records"` // end minus start offsets
@@ -26,7 +28,7 @@ type topicRow struct {
 }
 
 func newTopicRow(t topicMetadata, e evidence) *topicRow {
-	row := &topicRow{Name: *t.Topic, Internal: holdsState(t), Rights: topicRights(t), meta: t}
+	row := &topicRow{Name: *t.Topic, ID: fmt.Sprintf("%x", t.TopicID), Internal: holdsState(t), Rights: topicRights(t), meta: t}
 	row.add(t, e)
 	for _, p := range topics.Partitions(t, e.moving) {
 		row.Replicas = max(row.Replicas, p.ReplicationFactor())

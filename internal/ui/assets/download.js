@@ -47,7 +47,7 @@ export class Download {
     this.onChange();
   }
 
-  /** Saves what it gets, unless it is canceled, or is cut short before its first record. */
+  /** Saves what it gets, unless it is canceled, or fails before its first record. */
   async run() {
     const complete = await this.#read().catch((error) => {
       this.stopped = problemOf(error).message;
@@ -56,7 +56,7 @@ export class Download {
     const parts = this.#parts.splice(0);
     if (this.#abort.signal.aborted) return;
 
-    if (complete || this.records > 0) {
+    if (!this.stopped || this.records > 0) {
       this.state = complete ? "complete" : "partial";
       this.filename = `${this.topic}${complete ? "" : ".partial"}.${this.params.format}`;
       saveFile(new Blob(parts), this.filename);

@@ -27,7 +27,7 @@ const header = ({ title, style, sort }, view) => {
 /** @type {<T>(rows: T[], columns: Column<T>[], options?: { view?: View, expand?: (row: T) => Content }) => Tag} */
 export const table = (rows, columns, { view, expand } = {}) => {
   const body = rows.map((row) => {
-    const cells = columns.map(({ cell, style }) => h("td", { class: style }, cell(row)));
+    const cells = columns.map(({ title, cell, style }) => h("td", { class: style, "data-title": title }, cell(row)));
     const detail = expand?.(row);
     return [h("tr", {}, cells), detail && h("tr.detail", {}, h("td", { colspan: columns.length }, detail))];
   });

@@ -1,8 +1,11 @@
 // Connects a page to the URL and to the data that it polls.
 import { get, problemOf, withQuery } from "./api.js";
+import { UNREACHABLE } from "./problem.js";
 
 const POLL_MS = 2000;
 const DENIED_POLL_MS = 600_000;
+/** The pause in typing after which a search starts. */
+const TYPING_MS = 250;
 
 /**
  * The latest response and error. While `loading`, data belongs to earlier parameters.
@@ -35,6 +38,9 @@ const pause = (ms) => new Promise((resolve) => setTimeout(() => requestAnimation
 export class View {
   /** @type {Map<string, { url: string, used: boolean, abort: AbortController, resource: Resource<unknown> }>} */
   #polls = new Map();
+
+  /** When a key last changed the URL. */
+  #typedAt = -Infinity;
 
   /** The order of a table until the URL names one. */
   defaultSort = "name";
@@ -75,6 +81,20 @@ export class View {
   }
 
   /**
+   * Is `set` for each key. The URL always has what a box shows, but requests wait until the typing pauses.
+   * @param {Params} changes
+   */
+  type(changes) {
+    this.#typedAt = performance.now();
+    this.set(changes);
+  }
+
+  /** Reports whether the last attempt of a poll did not reach the UI's server. */
+  isCutOff() {
+    return [...this.#polls.values()].some(({ resource }) => resource.error?.message === UNREACHABLE.message);
+  }
+
+  /**
    * Polls an endpoint for as long as each redraw asks for it.
    * @template {keyof Endpoints} K
    * @param {K} endpoint
@@ -110,6 +130,7 @@ export class View {
     /** @type {Params | false} */
     let more = {};
     let first = true;
+    if (performance.now() < this.#typedAt + TYPING_MS) await pause(TYPING_MS);
     while (more && !signal.aborted) {
       const started = performance.now();
       try {

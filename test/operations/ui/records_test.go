@@ -35,8 +35,12 @@ func TestDownloadsColumnsAndQueuesForThreePeopleWithANodeDown(t *testing.T) {
 	c.Run("users create reader --password-file " + writeFile(t, "the-reader's-password"))
 	c.Run("acls add --allow-principal User:reader --operation Read --topic shop. --group shop. --resource-pattern-type prefixed")
 
+	// Node 3 leads the partition that a download reads last.
+	c.Run("topics create shop.events --replica-assignment 1:2:3,2:3:1,3:2:1,3:1:2 --config retention.ms=-1")
 	generate(c.User, rng, "shop.events", 4, 5<<10)
-	generate(c.User, rng, "shop.state", 1, 100, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0")
+	c.CreateTopic("shop.state", 1, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0")
+	generate(c.User, rng, "shop.state", 1, 100)
+	holdBack(c.User, "shop.state")
 	c.Eventually(func() error {
 		if first := c.Run("consume shop.state --raw -o json -n 1"); strings.Contains(first, `"offset":0,`) {
 			return fmt.Errorf("the first record of shop.state is still %s", first)
@@ -49,7 +53,7 @@ func TestDownloadsColumnsAndQueuesForThreePeopleWithANodeDown(t *testing.T) {
 	settings := []string{
 		"UI=https://" + c.Address(1, fixture.UIPort) + "/", "BARNABAS=" + real.Binary(t), "admin=" + c.Password, "reader=the-reader's-password",
 		"BOOTSTRAP=" + c.Addresses(2) + " --command-config " + filepath.Join(c.Out, "admin.properties"),
-		fmt.Sprint("NODE_3_PID=", c.Node(3).PID()), fmt.Sprint("EPOCH=", generatedEpoch.UnixMilli()),
+		fmt.Sprint("NODE_1_PID=", node.PID()), fmt.Sprint("NODE_3_PID=", c.Node(3).PID()), fmt.Sprint("EPOCH=", generatedEpoch.UnixMilli()),
 	}
 	t.Log(browse(t, "daily-work.js", settings...))
 
@@ -100,11 +104,9 @@ func startWithSignOn(t *testing.T) *fixture.Secured {
 	return c
 }
 
-// generate fills a topic with random records of three producers, whose transactions overlap. One
-// transaction stays open in partition 0, with committed records behind it.
-func generate(u fixture.User, rng *rand.Rand, topic string, partitions int32, size int, configs ...string) {
+// generate fills a topic with random records of three producers, whose transactions overlap.
+func generate(u fixture.User, rng *rand.Rand, topic string, partitions int32, size int) {
 	t := u.T()
-	u.CreateTopic(topic, partitions, append(configs, "retention.ms=-1")...)
 	transactional := func(id string, codec kgo.CompressionCodec) *kgo.Client {
 		k := u.Client(kgo.TransactionalID(topic+id), kgo.TransactionTimeout(15*time.Minute), kgo.ProducerBatchCompression(codec))
 		must(t, k.BeginTransaction())
@@ -132,8 +134,13 @@ func generate(u fixture.User, rng *rand.Rand, topic string, partitions int32, si
 	}
 	end(producers[1], true)
 	end(producers[2], false)
+}
 
-	for _, k := range []*kgo.Client{producers[1], producers[0]} {
+// holdBack leaves a transaction open in partition 0, with a committed record behind it.
+func holdBack(u fixture.User, topic string) {
+	open := u.Client(kgo.TransactionalID(topic+"-open"), kgo.TransactionTimeout(15*time.Minute))
+	must(u.T(), open.BeginTransaction())
+	for _, k := range []*kgo.Client{open, u.Client()} {
 		u.SendRecords(k, &kgo.Record{Topic: topic, Key: []byte("held"), Value: []byte("held back")})
 	}
 }

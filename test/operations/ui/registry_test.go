@@ -58,5 +58,8 @@ func TestTheConsoleAndTheUIFindTheClustersRegistry(t *testing.T) {
 	barnabas(t, "share-groups --bootstrap-server %s --reset-offsets --group workers --topic orders --to-earliest --execute", addr)
 	barnabas(t, "configs --bootstrap-server %s --alter --topic dlq.orders --add-config errors.deadletterqueue.group.enable=true", addr)
 	barnabas(t, "configs --bootstrap-server %s --alter --group workers --add-config errors.deadletterqueue.topic.name=dlq.orders", addr)
-	browse(t, "registry.js", "UI="+urlOf(startUI(t, addr, "--allow-writes")), "BARNABAS="+real.Binary(t), "BOOTSTRAP="+addr)
+
+	external := real.FreePort(t) // the script serves a failing registry there
+	browse(t, "registry.js", "UI="+urlOf(startUI(t, addr, "--allow-writes")), "BARNABAS="+real.Binary(t), "BOOTSTRAP="+addr,
+		"EXTERNAL_PORT="+external, "EXTERNAL_UI="+urlOf(startUI(t, addr, "--schema-registry", "http://127.0.0.1:"+external)))
 }

@@ -1,11 +1,14 @@
 // The configuration of a topic or a broker.
 import { post } from "../api.js";
+import { commandLine } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { bytes, duration, words } from "../format.js";
 import { denied, guard, withheld } from "../rights.js";
 import { pagedTable, paginate } from "../table.js";
 import { badge, card, checkbox, code, inline, input, loaded, muted, notice, searchBox, toolbar } from "../widgets.js";
+
+const VALIDATION_OFF = "The settings of schema validation need schema.validation.enable=true on the brokers.";
 
 /** @type {Record<string, string>} */
 const SOURCES = {
@@ -108,10 +111,14 @@ const configTable = (view, kind, editDenial) =>
             !c.readOnly &&
             guard(
               h("button.quiet", { "aria-label": `Edit ${c.name}`, onclick: () => edit(view, kind, c) }, "Edit"),
-              editDenial,
+              editDenial || (c.prerequisite && VALIDATION_OFF),
             ),
         },
       ]);
-      return h("div.configs", {}, rows);
+      const prerequisite = view.writes && matching.find((c) => c.prerequisite)?.prerequisite;
+      return [
+        h("div.configs", {}, rows),
+        prerequisite && h("div.padded", {}, muted(VALIDATION_OFF), commandLine(prerequisite)),
+      ];
     }),
   );

@@ -10,7 +10,7 @@ const TOPICS_SHOWN = 3;
 const text = () => ({
   noun: "group",
   hint: [
-    "Groups that the UI's principal may not describe are not listed. Start a consumer in a new group:",
+    "Groups that you may not describe are not listed. Start a consumer in a new group:",
     onCluster("barnabas consume TOPIC --group NAME"),
   ],
 });

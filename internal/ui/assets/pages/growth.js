@@ -1,6 +1,7 @@
 // The groups that may skip the first records of added partitions.
 import { commandLine } from "../commands.js";
 import { h } from "../dom.js";
+import { holds } from "../facts.js";
 import { button, notice } from "../widgets.js";
 
 /**
@@ -15,13 +16,13 @@ export const keepGrowthWarnings = (topic, warnings) => {
   pending.set(topic, [...(pending.get(topic) ?? []), ...warnings]);
 };
 
-/** @type {(view: View, topic: string) => Content} */
-export const growthNotice = (view, topic) => {
-  const warnings = pending.get(topic) ?? [];
+/** @type {(view: View, topic: Topic) => Content} */
+export const growthNotice = (view, { name, id }) => {
+  const warnings = (pending.get(name) ?? []).filter((warning) => holds(warning, id));
   if (warnings.length === 0) return false;
 
   const dismiss = () => {
-    pending.delete(topic);
+    pending.delete(name);
     view.redraw();
   };
   return notice(

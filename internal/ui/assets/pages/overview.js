@@ -150,7 +150,8 @@ export const overviewPage = (view) => {
     if (overview.data) view.use("totals", {}, { onData }); // slower, so health goes first
     return [
       heading("Overview", ["Cluster ", code(overview.data?.clusterId)]),
-      loaded(overview, (cluster) => [
+      // The whole page is a verdict, and an old one would mislead.
+      loaded(overview.error ? { ...overview, data: undefined } : overview, (cluster) => [
         verdict(cluster),
         stats({
           "Brokers up": `${cluster.brokers.filter((b) => b.state === "Up").length} of ${cluster.brokers.length}`,

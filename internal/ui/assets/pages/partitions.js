@@ -2,7 +2,7 @@
 import { h } from "../dom.js";
 import { bytes, count } from "../format.js";
 import { pagedTable, paginate } from "../table.js";
-import { bar, card, link, muted, toolbar } from "../widgets.js";
+import { bar, card, muted, toolbar } from "../widgets.js";
 
 const STYLES = {
   Leader: "leader",
@@ -44,7 +44,10 @@ export const partitions = (view, layout) => {
     "",
     toolbar(muted("★ marks the preferred leader.")),
     pagedTable(view, listing, { noun: "partition" }, [
-      { title: "Partition", cell: (p) => link(p.id, "topic", { name: view.param("name"), partition: p.id }) },
+      {
+        title: "Partition",
+        cell: (p) => h("a", { href: view.href({ tab: "", page: "", partition: p.id, cursor: "", record: "" }) }, p.id),
+      },
       ...columns,
       { title: "Start offset", style: "number", cell: (p) => count(p.start) },
       { title: "End offset", style: "number", cell: (p) => count(p.end) },

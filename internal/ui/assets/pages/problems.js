@@ -47,6 +47,20 @@ const faultNotice = (cluster, ...more) => {
 };
 
 /**
+ * Stands in for the verdict while the UI's server does not respond, as when the node that serves this tab has stopped.
+ * @type {(hosts: string[]) => Tag}
+ */
+export const cutOffBanner = (hosts) => {
+  const others = [...new Set(hosts)].filter((host) => host !== location.hostname);
+  return notice(
+    "warn",
+    "The state of the cluster is unknown",
+    `The UI at ${location.host} does not respond. `,
+    others.length > 0 && `If the brokers serve the UI, open it on another of them: ${others.join(", ")}.`,
+  );
+};
+
+/**
  * Heads every page but the overview, unless the cluster is healthy.
  * @type {(view: View) => Content}
  */

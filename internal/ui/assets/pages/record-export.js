@@ -2,6 +2,7 @@
 import { toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { Download } from "../download.js";
+import { holds } from "../facts.js";
 import { bytes, plural } from "../format.js";
 import { guard } from "../rights.js";
 import { bar, bullets, button, copyButton, inline, loaded, muted, notice } from "../widgets.js";
@@ -31,13 +32,19 @@ const start = async (view, search, format) => {
   toast(summary(download)); // the person may be on another page by now
 };
 
-/** @type {(view: View, topic: string) => Content} */
-export const downloadStatus = (view, topic) => {
+/**
+ * A download that has ended shows only beside its own search. One that runs can be canceled beside any.
+ * @type {(view: View, search: Params) => Content}
+ */
+export const downloadStatus = (view, search) => {
+  const topic = String(search.name);
   const download = downloads.get(topic);
   if (!download) return false;
 
   const { state, records, size, offsets, waiting, stopped, warnings } = download;
   const running = state === "running";
+  if (!holds(download, JSON.stringify(search)) && !running) return false;
+
   /** @type {Record<typeof state, Tone>} */
   const tones = { running: "info", complete: "good", partial: "warn", failed: "bad", canceled: "plain" };
   const dismiss = () => {
@@ -78,7 +85,7 @@ export const exportPanel = (view, search) => {
         busy,
       ),
     ),
-    downloadStatus(view, String(search.name)),
+    downloadStatus(view, search),
     muted(
       "Both formats have the whole records of all pages: each partition oldest first, up to its end when the download " +
         "starts, without aborted or open transactions. A download stops at 512 MiB. " +

@@ -28,6 +28,8 @@ import { downloadStatus, exportPanel } from "./record-export.js";
 
 const TAIL_ROWS = 200;
 const PAGE_ROWS = 50;
+/** The parameters of the URL that say which records are sought, and how they are shown. */
+const SEARCH = ["name", "from", "at", "partition", "filter", "case", "keys", "values", "columns"];
 const FORMATS = Object.entries({ "": "Automatic", text: "Text", integer: "Integer", uuid: "UUID", hex: "Hex" });
 const TRANSACTIONS = {
   committed: "Its transaction is committed.",
@@ -45,7 +47,13 @@ const transactionBadge = ({ transaction }) =>
 /** @type {(record: KafkaRecord) => string} */
 const idOf = ({ partition, offset }) => `${partition}.${offset}`;
 
-/** @type {(view: View, partitions: number) => Tag} */
+/** @param {View} view */
+const filterOf = (view) => view.param("filter").trim();
+
+/**
+ * The controls hold no state of their own. The URL is the search, and the table and the export follow from it.
+ * @type {(view: View, partitions: number) => Tag}
+ */
 const controls = (view, partitions) => {
   const [from, at, live] = [view.param("from"), view.param("at"), view.param("live")];
   /** @type {(changes: Params) => void} */
@@ -53,8 +61,16 @@ const controls = (view, partitions) => {
   /** @type {(label: string, name: string, options: [string, string][]) => Tag} */
   const choice = (label, name, options) =>
     select(label, { value: view.param(name), onchange: withValue((value) => restart({ [name]: value })) }, options);
+  /** @param {string} name */
+  const typing = (name) => withValue((text) => view.type({ [name]: text, cursor: "", record: "" }));
+  /** @param {string} text */
+  const startAt = (text) => restart({ at: new Date(text).getTime() || "" });
+  const shownTime = time(Number(at)).slice(0, 19);
+  // A half-typed time is none, so the URL gets it only when the person leaves the field.
+  const leaveTime = withValue((text) => new Date(text).getTime() !== new Date(shownTime).getTime() && startAt(text));
   const onsubmit = withFields((field) => {
-    restart({ filter: field("filter"), at: from === "time" ? new Date(field("at")).getTime() : field("at") });
+    if (from === "time") startAt(field("at"));
+    else restart({});
     view.refresh();
   });
   const changeStart = withValue((value) =>
@@ -81,14 +97,16 @@ const controls = (view, partitions) => {
       { value: from, onchange: changeStart },
       Object.entries({ "": "Newest", oldest: "Oldest", offset: "Offset", time: "Time" }),
     ),
-    from === "offset" && input("Offset", { name: "at", type: "number", min: 0, required: true, value: at }),
+    from === "offset" &&
+      input("Offset", { name: "at", type: "number", min: 0, required: true, value: at, oninput: typing("at") }),
     from === "time" &&
       input("Local time", {
         name: "at",
         type: "datetime-local",
         step: 1,
         required: true,
-        value: time(Number(at)).slice(0, 19),
+        value: shownTime,
+        onblur: leaveTime,
       }),
     select(
       "Partition",
@@ -100,6 +118,7 @@ const controls = (view, partitions) => {
       type: "search",
       placeholder: "Text, or amount > 100",
       value: view.param("filter"),
+      oninput: typing("filter"),
     }),
     choice("Case", "case", Object.entries({ "": "Ignore", match: "Match" })),
     choice("Keys", "keys", FORMATS),
@@ -221,8 +240,11 @@ const noRecords = (view, topic, conditions) => {
       ],
     );
   if (conditions)
-    return empty("No records found", "None meets the conditions. To compare a binary key, choose its format.");
-  if (view.param("filter"))
+    return empty("No records found", [
+      "None meets the conditions.",
+      /\bkey\b/.test(filterOf(view)) && " To compare a binary key, choose its format.",
+    ]);
+  if (filterOf(view))
     return empty(
       "No records found",
       "The filter was searched as text. Conditions have this form: status = paid and items.price > 100.",
@@ -239,13 +261,25 @@ export const recordsTab = (view) => {
   let [scanned, searching] = [0, false];
   let [skipped, after] = [0, ""];
   let filterNote = "";
+  /** @type {string[] | undefined} */
+  let unknownFields;
+
+  /**
+   * A field is unknown only if it is so in each response that has searched a record.
+   * @type {(page: Endpoints["records"], first: boolean) => void}
+   */
+  const keepNotes = (page, first) => {
+    if (first) [filterNote, unknownFields] = ["", undefined];
+    filterNote = page.filterNote || filterNote;
+    if (page.scanned > 0) unknownFields = page.unknownFields.filter((note) => unknownFields?.includes(note) ?? true);
+  };
 
   /** @type {import("../view.js").Polling<Endpoints["records"]>} */
   const search = {
     interval: 0,
     onData: (page, first) => {
       rows = first ? page.records : [...rows, ...page.records];
-      filterNote = page.filterNote || (first ? "" : filterNote);
+      keepNotes(page, first);
       scanned = (first ? 0 : scanned) + page.scanned;
       searching = page.cursor !== "" && rows.length < PAGE_ROWS && page.warnings.length === 0;
     },
@@ -256,7 +290,7 @@ export const recordsTab = (view) => {
   const tail = {
     interval: 500,
     onData: (page, first) => {
-      filterNote = page.filterNote || (first ? "" : filterNote);
+      keepNotes(page, first);
       if (first) [rows, skipped, searching] = [page.records, 0, false];
       else if (view.param("record"))
         return; // paused, so that the open record stays in place
@@ -266,19 +300,31 @@ export const recordsTab = (view) => {
     next: () => ({ after }),
   };
 
+  /**
+   * Only a search that has reached its end states what it has searched. Any other has passed over matches.
+   * @type {(page: Endpoints["records"]) => string}
+   */
+  const tally = ({ cursor, remaining, more }) => {
+    const records = plural(rows.length, "record");
+    if (!filterOf(view)) return remaining > 0 ? `${records}, ${plural(remaining, "offset")} left` : records;
+
+    const isFirstPage = !view.param("cursor");
+    const matches = `${count(rows.length)} ${rows.length === 1 ? "match" : "matches"}`;
+    if (searching) return `${matches} so far, ${plural(remaining, "offset")} left to search`;
+    if (cursor) return `The ${isFirstPage ? "first" : "next"} ${matches}. More ${more ? "follow" : "may follow"}.`;
+    return isFirstPage ? `${records} of ${count(scanned)} searched` : `The last ${matches}`;
+  };
+
   /** @type {(page: Endpoints["records"]) => Content} */
-  const progress = ({ cursor, remaining }) => {
+  const progress = (page) => {
+    const { cursor } = page;
     if (view.param("live"))
       return inline(
         view.param("record") ? badge("plain", "Paused while a record is open") : badge("good", "Live"),
         skipped > 0 && muted(`${plural(skipped, "offset")} skipped to keep up`),
       );
     return [
-      muted([
-        plural(rows.length, "record"),
-        view.param("filter") && ` of ${count(scanned)} searched`,
-        remaining > 0 && `, ${plural(remaining, "offset")} left`,
-      ]),
+      muted(tally(page)),
       inline(
         searching && badge("info", "Searching…"),
         view.param("cursor") && h("a.button", { href: view.href({ cursor: "", record: "" }) }, "First page"),
@@ -290,26 +336,28 @@ export const recordsTab = (view) => {
   };
 
   return (topic) => {
-    const params = Object.fromEntries(
-      ["name", "from", "at", "partition", "filter", "case", "keys", "values", "columns", "cursor", "live"].map(
-        (name) => [name, view.param(name)],
-      ),
-    );
+    // With the id, a topic that has been created again is another search.
+    const whole = { ...Object.fromEntries(SEARCH.map((name) => [name, view.param(name)])), topicId: topic.id };
+    const params = { ...whole, cursor: view.param("cursor"), live: view.param("live") };
+    const resource = view.use("records", params, params.live ? tail : search);
+    const notes = resource.loading ? [] : [filterNote, ...((!searching && unknownFields) || [])].filter(Boolean);
     const open = view.param("record");
     return card(
       "",
       controls(view, topic.partitions),
       view.param("pick") && columnPicker(view, { ...params, columns: "", live: "" }),
-      view.param("export") ? exportPanel(view, { ...params, cursor: "", live: "" }) : downloadStatus(view, topic.name),
-      loaded(view.use("records", params, params.live ? tail : search), (page) =>
+      view.param("export") ? exportPanel(view, whole) : downloadStatus(view, whole),
+      loaded(resource, (page) =>
         h(
           "div",
           {},
           page.warnings.length > 0 && notice("warn", "Some partitions could not be read", bullets(page.warnings)),
-          filterNote && notice("warn", "A condition could not be applied", filterNote),
-          h("footer", {}, progress(page)),
+          notes.length > 0 && notice("warn", "The filter may miss records", bullets(notes)),
+          h("footer", {}, resource.loading ? badge("info", "Searching…") : progress(page)),
           open && !rows.some((r) => idOf(r) === open) && h("div.padded", {}, detail(view, topic)),
-          rows.length > 0 ? recordTable(view, topic, rows) : !searching && noRecords(view, topic, page.conditions),
+          rows.length > 0
+            ? recordTable(view, topic, rows)
+            : !searching && !resource.loading && noRecords(view, topic, page.conditions),
         ),
       ),
     );

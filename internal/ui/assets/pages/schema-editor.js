@@ -3,6 +3,7 @@ import { checkSchema, post, problemOf } from "../api.js";
 import { toast } from "../dialog.js";
 import { diff } from "../diff.js";
 import { h, withFields, withValue } from "../dom.js";
+import { holds } from "../facts.js";
 import { bytes } from "../format.js";
 import { indented, inStoredOrder } from "../payload.js";
 import { guard } from "../rights.js";
@@ -136,9 +137,11 @@ export class SchemaEditor {
   /**
    * @param {SchemaDraft} suggested without a name, the form asks for one
    * @param {string} denial why the person may not register, if that is known
+   * @param {string} [facts] of the subject, with which the verdict of a check ends
    */
-  draw(suggested, denial) {
+  draw(suggested, denial, facts) {
     const draft = this.#draft ?? { ...suggested, text: indented(suggested.text) };
+    if (this.#outcome?.isRegistrable !== undefined && !holds(this.#outcome, facts)) this.#outcome = undefined;
     const outcome = this.#outcome?.draft === draft ? this.#outcome : undefined;
     /** @type {(key: "name" | "format" | "text") => Tag["props"]} */
     const bound = (key) => ({

@@ -129,7 +129,7 @@ export const subjectPage = (view) => {
           references(schema),
           card(
             view.writes ? "New version" : "Check a new version",
-            editor.draw(suggested, deniedOnSubject(subject, "Write")),
+            editor.draw(suggested, deniedOnSubject(subject, "Write"), `${compatibility} ${versions.join()}`),
           ),
         ];
       }),

@@ -19,10 +19,7 @@ import { createTopic } from "./topic-actions.js";
 
 const text = () => ({
   noun: "topic",
-  hint: [
-    "Topics that the UI's principal may not describe are not listed. To create one:",
-    onCluster("barnabas topics create NAME"),
-  ],
+  hint: ["Topics that you may not describe are not listed. To create one:", onCluster("barnabas topics create NAME")],
 });
 
 /** @type {Page} */

@@ -32,9 +32,9 @@ const confirm = async (name) => {
 const goBack = async () => {
   const notice = page.locator("main .notice", { hasText: "You changed the offsets" });
   const file = `${setting("SCRATCH")}/offsets.csv`;
-  writeFileSync(file, await notice.locator("pre").innerText());
-  for (const line of await notice.locator("code.command").allInnerTexts()) paste(line.replace("FILE", file));
-  await press("Dismiss");
+  writeFileSync(file, await notice.locator("pre:visible").innerText());
+  for (const line of await notice.locator("code.command:visible").allInnerTexts()) paste(line.replace("FILE", file));
+  await notice.getByRole("button", { name: "Dismiss" }).click();
   await notice.waitFor({ state: "detached" });
 };
 
@@ -269,10 +269,26 @@ await step("a topic's clients are listed", async () => {
   await checkLayout("topic-clients");
 });
 
-await step("a killed broker shows without a reload", async () => {
+await step("a topic's clients stay listed while a leader fails over", async () => {
+  assert.match(command("topics --describe --topic page-views"), /Leader: 3/);
+  const tab = await browser.newPage();
+  await tab.goto(`${setting("UI")}#/topic?name=page-views&tab=clients`);
+  const writer = tab.locator("tr", { hasText: /kgo.*writes.*now/ });
+  await writer.waitFor();
+
   await follow("Overview");
   await see("tr", "Broker 3", "Up");
   process.kill(Number(setting("BROKER_3_PID")), "SIGKILL");
+  await tab.locator(".notice", { hasText: /This list is incomplete.*broker 3/i }).waitFor({ timeout: 60_000 });
+  assert.ok(await writer.isVisible(), "the writer is missing just after the failure");
+  await see("tr", "Broker 3", "Down");
+  await tab.reload();
+  await writer.waitFor({ timeout: 60_000 });
+  await tab.locator("tr", { hasText: /dashboard.*reads/ }).waitFor();
+  await tab.close();
+});
+
+await step("a killed broker shows without a reload", async () => {
   await see(".notice", "degraded", "Broker 3 is down");
   await see(".finding", "broker-down", "on an empty disk");
   command("configs --alter --topic payments --add-config min.insync.replicas=3");

@@ -71,7 +71,7 @@ export const downloadGenerated = () =>
       const printed = await openSearch(search);
       assert.notEqual(printed, "", `the command of ${search} prints nothing`);
       const file = await download();
-      assert.equal(file.name, `${search.split("&")[0]}.jsonl`);
+      assert.equal(file.name, search === "shop.state" ? "shop.state.partial.jsonl" : `${search.split("&")[0]}.jsonl`);
       assertSameLines(file.text, printed, search);
 
       const unquoted = (await download("CSV")).text.replaceAll(/"[^"]*"/g, "");
@@ -82,8 +82,16 @@ export const downloadGenerated = () =>
         records.map((line) => JSON.parse(line)).map(({ partition, offset }) => [partition, offset]),
       );
     }
-    await see(".download", "Saved", "An open transaction holds back");
+    await see(".download .good", "Saved");
     await checkLayout("download");
+  });
+
+export const downloadBehindTransaction = () =>
+  step("a file that lacks the records behind an open transaction is partial", async () => {
+    await openSearch("shop.state&filter=held back");
+    await see("footer", "2 records of");
+    assert.deepEqual(await download(), { name: "shop.state.partial.jsonl", text: "" });
+    await see(".download", "incomplete", "Saved 0 records", "An open transaction holds back the last 2 offsets");
   });
 
 export const downloadSamples = () =>
@@ -141,11 +149,13 @@ export const downloadThroughFailures = async () => {
     assert.match(printed, /"late"/);
   });
 
-  await step("a download goes on when a node dies", async () => {
+  await step("a download goes on when the leader of its remaining records dies", async () => {
+    assert.match(command("topics --describe --topic shop.events"), /Partition: 3\s+Leader: 3/);
     await beforeSecondPiece(() => process.kill(Number(setting("NODE_3_PID")), "SIGKILL"));
     const file = await download();
     assert.equal(file.name, "shop.events.jsonl");
     assertSameLines(file.text, printed, "the file");
+    assert.match(command("topics --describe --topic shop.events"), /Partition: 3\s+Leader: [12]/);
     await page.unroute(PIECES);
   });
 };

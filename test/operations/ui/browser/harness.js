@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { chromium } from "playwright-core";
 
 export const MARKUP = "<marquee>&amp;";
-const WIDE = { width: 1360, height: 860 };
+const WIDE = { width: 1280, height: 860 };
 const NARROW = { width: 390, height: 800 };
 
 /** @type {(name: string) => string} */

@@ -84,6 +84,15 @@ await step("an administrator also sees ZooKeeper", async () => {
   await press("Sign out");
 });
 
+await step("the form says that a session has ended", async () => {
+  await logIn("alice", setting("alice"));
+  await see("aside", "alice");
+  const headers = { Authorization: `Bearer ${await storedToken()}` };
+  await page.request.post(`${setting("UI")}api/logout`, { headers, data: {} });
+  await see("form [role=alert]", "The session has ended.");
+  await checkLayout("session-ended");
+});
+
 await step("the token keeps working, as the UI's own principal", async () => {
   await press("Use the access token");
   await field("Access token").fill(setting("TOKEN"));

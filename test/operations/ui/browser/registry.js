@@ -1,6 +1,21 @@
 // Schemas, users, quotas and a share group's settings, on the data of registry_test.go.
 import assert from "node:assert/strict";
-import { browser, checkLayout, command, field, follow, MARKUP, open, page, press, see, step } from "./harness.js";
+import {
+  browser,
+  checkLayout,
+  command,
+  field,
+  follow,
+  MARKUP,
+  open,
+  page,
+  paste,
+  press,
+  see,
+  step,
+} from "./harness.js";
+import { failRegistry } from "./registry-outage.js";
+import { searchRecords } from "./search.js";
 
 const closed = () => page.locator("dialog").waitFor({ state: "detached" });
 
@@ -94,5 +109,31 @@ await step("a share group's settings", async () => {
   await see("tr", "45 s", "Group override");
   await checkLayout("share-settings");
 });
+
+await step("a config may have spaces around its value", async () => {
+  await open("topics");
+  await press("Create topic");
+  await field("Name").fill("hooks");
+  await field("Configs, one per line").fill("retention.ms = 3d ");
+  await press("Create");
+  await see("tr", "hooks", "3 d");
+});
+
+await step("validation is turned on for a topic that exists", async () => {
+  await open("topic?name=orders&tab=configs&q=validation");
+  await page.getByRole("button", { name: "Edit confluent.value.schema.validation", disabled: true }).waitFor();
+  await checkLayout("validation-off");
+  paste(await page.locator("code.command").innerText());
+
+  await page.getByRole("button", { name: "Edit confluent.value.schema.validation", disabled: false }).press("Enter");
+  await field("Value").fill("true");
+  await page.keyboard.press("Enter");
+  await see(".stats", "values: id, reject");
+  await see("tr", "schema.validation.level", "id", "Default");
+  assert.equal(await page.locator("tr", { hasText: "confluent.value.schema.validation" }).count(), 1);
+});
+
+await searchRecords();
+await failRegistry();
 
 await browser.close();

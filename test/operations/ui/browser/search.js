@@ -1,0 +1,120 @@
+// The search of a topic's records, and what follows from it. It brings its own topic.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { checkLayout, command, field, follow, open, page, press, see, step, text } from "./harness.js";
+
+/** Every tenth of 1,250 records has failed. */
+const createVisits = () => {
+  command("topics create visits --partitions 2");
+  const visits = Array.from({ length: 1250 }, (_, i) => ({
+    key: i,
+    status: i % 10 === 0 ? "failed" : "paid",
+    page: `/products/${"long-name-".repeat(6)}`,
+    agent: "a browser with a long name ".repeat(3),
+    referrer: "https://example.org/".repeat(4),
+  }));
+  command("produce visits", visits.map((visit) => `${JSON.stringify(visit)}\n`).join(""));
+};
+
+/** @type {(format: string) => Promise<string[]>} */
+const downloadLines = async (format) => {
+  const [file] = await Promise.all([page.waitForEvent("download"), press(`Download ${format}`)]);
+  return readFileSync(await file.path(), "utf8")
+    .trimEnd()
+    .split(/\r?\n/);
+};
+
+export const searchRecords = async () => {
+  createVisits();
+
+  await step("the download and the partitions follow the filter's box, without Enter", async () => {
+    await open("topic?name=visits&export=1");
+    await see("tr", "paid");
+    await page.keyboard.press("/");
+    await page.keyboard.type("failed");
+    assert.equal((await downloadLines("JSON Lines")).length, 125);
+    await see("pre.export", "--where failed");
+
+    await field("Filter").press("Escape");
+    await page.locator(".download").waitFor({ state: "detached" });
+    assert.equal((await downloadLines("JSON Lines")).length, 1250);
+
+    await field("Filter").fill("no such text");
+    await field("Partition").selectOption("1");
+    await see("footer", "0 records of");
+  });
+
+  await step("the download follows the boxes of an offset and a time too", async () => {
+    await open("topic?name=visits&export=1&from=offset&at=0");
+    await field("Offset").fill("5000");
+    await see("main", "No partition has reached this offset");
+    await field("Start from").selectOption("Time");
+    await field("Local time").fill("2099-01-01T00:00");
+    assert.deepEqual(await downloadLines("JSON Lines"), [""]);
+  });
+
+  await step("a page of matches says that more follow", async () => {
+    await open("topic?name=visits&filter=status = failed");
+    await see("footer", "The first 50 matches. More follow.");
+    await checkLayout("matches");
+    await follow("Older");
+    await see("footer", "The next 50 matches. More follow.");
+    await follow("Older");
+    await see("footer", "The last 25 matches");
+  });
+
+  await step("a misspelled field is named", async () => {
+    await open("topic?name=visits&filter=stauts = failed");
+    await see(".notice", 'None of the searched records has the field "stauts".');
+    assert.doesNotMatch(await text(), /binary key/);
+    await checkLayout("unknown-field");
+  });
+
+  await step("a space at the filter's end does not count", async () => {
+    await open("topic?name=visits&export=1&filter=:1249,%20");
+    await see("footer", "1 record of 1,250 searched");
+    assert.equal((await downloadLines("JSON Lines")).length, 1);
+  });
+
+  await step("the columns of a CSV file have distinct titles", async () => {
+    await open("topic?name=visits&export=1&columns=key,value.key");
+    await see("th.chosen", "value.key");
+    const [titles] = await downloadLines("CSV");
+    assert.equal(titles, '\uFEFFpartition,offset,timestamp,key,"value.key","value.value.key",value,headers');
+  });
+
+  await step("a record's buttons are in view beside three columns", async () => {
+    await open("topic?name=visits&filter=failed&columns=page,agent,referrer");
+    await see("[aria-busy=false] > .stack > div > .scroll th", "referrer");
+    await page.locator("a.toggle").first().press("Enter");
+    await see(".record", "Close");
+    const [record, table] = [await page.locator(".record").boundingBox(), await page.locator(".scroll").boundingBox()];
+    assert.ok(record && table && record.x + record.width <= table.x + table.width, "the record is cut off");
+    await page.locator(".record").scrollIntoViewIfNeeded();
+    await checkLayout("record-beside-columns");
+  });
+
+  await step("the filter and the columns outlast a visit to another tab", async () => {
+    await follow("Configs");
+    await field("Search configs").fill("retention");
+    await follow("Records");
+    await see("th.chosen", "referrer");
+    assert.equal(await field("Filter").inputValue(), "failed");
+  });
+
+  await step("a download's notice ends with its topic", async () => {
+    await open("topic?name=visits&export=1");
+    await see("tr", "paid");
+    await downloadLines("JSON Lines");
+    await see(".download", "Saved 1,250 records");
+    command("topics delete visits");
+    await open("topics");
+    await press("Create topic");
+    await field("Name").fill("visits");
+    await press("Create");
+    await page.locator("dialog").waitFor({ state: "detached" });
+    await follow("visits");
+    await see(".empty", "This topic is empty");
+    assert.equal(await page.locator(".download").count(), 0);
+  });
+};
