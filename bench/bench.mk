@@ -58,3 +58,11 @@ bench-busy: $(if $(BINARY),,build)
 		BARNABAS_BENCH_RATE='$(RATE)' BARNABAS_BENCH_SECONDS='$(DURATION)' BARNABAS_BENCH_DISK_GB='$(DISK)' \
 		BARNABAS_BENCH_PROFILE='$(abspath $(PROFILE))' \
 		go test -tags bench -vet=off -count=1 -timeout 4h -v ./bench -run 'TestBusy/$(CASES)'
+
+# bench/README.md describes SYSTEMS, ROWS, PAIRS, ROUND, IOPS, WARMUP, DURATION, PARTITIONS, KEEP and BINARY.
+.PHONY: bench-fsync
+bench-fsync: $(if $(BINARY),,build)
+	BARNABAS_BINARY='$(abspath $(or $(BINARY),bin/barnabas))' BARNABAS_BENCH_SYSTEMS='$(SYSTEMS)' BARNABAS_BENCH_ROWS='$(value ROWS)' \
+		BARNABAS_BENCH_PAIRS='$(PAIRS)' BARNABAS_BENCH_ROUND_MS='$(ROUND)' BARNABAS_BENCH_IOPS='$(IOPS)' \
+		BARNABAS_BENCH_WARM_UP='$(WARMUP)' BARNABAS_BENCH_SECONDS='$(DURATION)' BARNABAS_BENCH_PARTITIONS='$(PARTITIONS)' \
+		BARNABAS_BENCH_KEEP='$(KEEP)' go test -tags bench -vet=off -count=1 -timeout 4h -v ./bench -run TestCostOfFsync

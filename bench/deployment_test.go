@@ -36,7 +36,7 @@ type deployment struct {
 	name   string // of the system
 }
 
-func deploy(t *testing.T, s system, namespaces bool) *deployment {
+func deploy(t *testing.T, s system, namespaces bool, options ...fixture.Option) *deployment {
 	// The namespaces come before the nodes, and their commands need only the test.
 	d := &deployment{Cluster: fixture.New(t, 0), name: s.name}
 	host := func(int32) string { return "127.0.0.1" }
@@ -55,11 +55,12 @@ func deploy(t *testing.T, s system, namespaces bool) *deployment {
 			return cmd
 		}
 	}
+	options = append([]fixture.Option{s.withDefaults, place}, options...)
 	if s.zookeeper {
 		server := real.StartZooKeeperAt(t, host(bridgeHost), real.FreePort(t), func(c *exec.Cmd) *exec.Cmd { return c })
-		d.Cluster = fixture.NewOn(t, fixture.ZooKeeperAt(server.Addr), 3, fixture.FromFile(), s.withDefaults, place)
+		d.Cluster = fixture.NewOn(t, fixture.ZooKeeperAt(server.Addr), 3, append([]fixture.Option{fixture.FromFile()}, options...)...)
 	} else {
-		d.Cluster = fixture.New(t, 3, s.withDefaults, place)
+		d.Cluster = fixture.New(t, 3, options...)
 		real.ListEachOther(d.Node(1).QuorumNode, d.Node(2).QuorumNode, d.Node(3).QuorumNode)
 	}
 	if s.kafka != "" && !s.zookeeper {
