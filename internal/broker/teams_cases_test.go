@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service/creation"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -94,4 +95,15 @@ func TestAGroupCannotChooseAnotherTeamsDeadLetterTopic(t *testing.T) {
 			t.Errorf("error for group %s = %v, want %v", group, got, want)
 		}
 	}
+}
+
+func TestAPrefixCanBeAppended(t *testing.T) {
+	r := startTeamRun(t)
+	results, err := r.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.AppendConfig, Name: "team.a.prefixes", Value: new("c.")}})
+	r.check(err)
+	r.check(results[0].Err)
+	until(t, "both prefixes are of team a", func() bool {
+		c := r.brokers[0].config.Load()
+		return c.TeamOf("c.x") != nil && c.TeamOf("c.x") == c.TeamOf("a.x")
+	})
 }

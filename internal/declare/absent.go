@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/declare/spec"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -55,7 +56,8 @@ func (c Cluster) readAbsence(ctx context.Context, s *spec.Spec, _ Policy, curren
 	}
 	current.absent.creatable = map[string]bool{}
 	for _, result := range response.Topics {
-		current.absent.creatable[result.Topic] = result.ErrorCode == 0
+		// The trial lacks the configs that a team's limits may need. Those are checked after the placement.
+		current.absent.creatable[result.Topic] = result.ErrorCode == 0 || result.ErrorCode == kerr.PolicyViolation.Code
 	}
 	return nil
 }

@@ -109,5 +109,6 @@ func harmlessConfig(key string, value any) bool {
 	if scoped, ok := strings.CutPrefix(key, "listener.name."); ok {
 		_, key, _ = strings.Cut(scoped, ".")
 	}
-	return slices.ContainsFunc(config.BrokerDefinitions(), func(d *config.Definition) bool { return d.Name == key && !d.Sensitive() })
+	return config.TeamDefinition(key) != nil ||
+		slices.ContainsFunc(config.BrokerDefinitions(), func(d *config.Definition) bool { return d.Name == key && !d.Sensitive() })
 }

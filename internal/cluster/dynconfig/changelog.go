@@ -37,7 +37,7 @@ func loggedValue(t znode.EntityType, key string, props map[string]string) string
 	case znode.TopicEntity:
 		ok = slices.ContainsFunc(config.TopicDefinitions(), isPublic)
 	case znode.BrokerEntity:
-		ok = slices.ContainsFunc(config.BrokerDefinitions(), isPublic)
+		ok = slices.ContainsFunc(config.BrokerDefinitions(), isPublic) || config.TeamDefinition(key) != nil
 	case znode.GroupEntity:
 		ok = slices.ContainsFunc(config.GroupDefinitions(), isPublic)
 	default: // quotas, as opposed to SCRAM credentials
