@@ -4,6 +4,7 @@ package simulation
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -89,8 +90,10 @@ func (r *rackLoss) createTopics(partitions int) error {
 	for left := partitions; left > 0; left -= partitionsPerTopic {
 		topics = append(topics, newTopic(fmt.Sprint("topic-", len(topics)), min(left, partitionsPerTopic)))
 	}
-	if err := r.createAll(topics...); err != nil {
-		return err
+	for some := range slices.Chunk(topics, wire.MaxPartitionsPerRequest/partitionsPerTopic) {
+		if err := r.createAll(some...); err != nil {
+			return err
+		}
 	}
 	if err := r.await(func() error { return r.w.inSyncWithout() }); err != nil {
 		return err

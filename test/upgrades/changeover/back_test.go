@@ -48,6 +48,7 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 	}
 	c.Run("topics --create --topic orders --config retention.ms=123456789")
 	c.Run("acls --add --allow-principal User:alice --operation Read --topic orders")
+	c.Run("configs set --broker-defaults team.shop.prefixes=shop. team.shop.min.replicas=3")
 	commit(c.User, "a=1")
 	member := c.Client(kgo.ConsumerGroup("modern"), kgo.ConsumeTopics("orders"), kgo.ServerSideBalancer())
 	fetched := member.PollRecords(c.Context(), 1)
@@ -56,6 +57,7 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 	member.Close()
 	c.Await("share-groups --reset-offsets --group queue --topic orders --to-earliest --execute", "queue orders 0 0")
 
+	c.Run(step(t, "configs alter --broker-defaults"))
 	c.Run(step(t, "features"))
 	exported := map[string]string{
 		"modern": c.Run(step(t, "consumer-groups reset-offsets billing --export", "billing", "modern")),
@@ -120,6 +122,7 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 	}
 	fixture.Contains(t, kafka.Run("topics --describe --topic orders"), "retention.ms=123456789", "segment.ms=987654321")
 	fixture.Contains(t, kafka.Run("acls --list"), "User:alice")
+	fixture.Lacks(t, kafka.Run("configs describe --broker-defaults"), "team.")
 	commit(kafka, "b=2")
 	fixture.Equal(t, kafka.Read("orders", 0), "0:a=1", "2:b=2")
 }
