@@ -64,6 +64,8 @@ var runbooks = []struct {
 		title: "Deleting a topic while a broker is down", page: "docs/operate/migration/rolling.md#deleting-a-topic-while-a-broker-is-down"},
 	{symptom: "A broker that has replaced Kafka replicates nothing",
 		title: "Migrating from Kafka", page: "docs/operate/migration/rolling.md#if-a-step-fails"},
+	{symptom: "A team cannot create or grow topics", title: "A team over its limit", page: "docs/reference/teams.md#a-team-over-its-limit"},
+	{symptom: "A broker ignores the limits of teams", title: "Older brokers", page: "docs/reference/teams.md#older-brokers"},
 	{symptom: "An upgrade is not finished", title: "Upgrading", page: "docs/operate/upgrade.md"},
 	{symptom: "`status` could not check everything", title: "Problems", page: "docs/operate/monitoring.md#problems"},
 }
