@@ -19,8 +19,10 @@ type cluster struct {
 	ClientCA authority `json:"client_ca"`
 	// EncoderSecret is password.encoder.secret, which a node that is added needs too.
 	EncoderSecret string `json:"password_encoder_secret"`
-	// Fsync is whether a node that is added fsyncs every record.
-	Fsync bool `json:"fsync,omitempty"`
+	// Fsync and NoFsync record the last of the options with these names, for a node that is added.
+	// With neither, nodes have the default, which is to fsync every record.
+	Fsync   bool `json:"fsync,omitempty"`
+	NoFsync bool `json:"no_fsync,omitempty"`
 	// RollByRetention is unset in a cluster from a release before 0.10.0, so that a node that is added
 	// keeps records for as long as the others do.
 	RollByRetention bool `json:"roll_by_retention,omitempty"`

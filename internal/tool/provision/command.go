@@ -15,8 +15,8 @@ func Command() *cli.Command {
 			Details: "It writes a directory for each node of a cluster with TLS, passwords and ACLs, and prints the next steps. " +
 				"Run it again with the same --out to add or replace a node, renew the certificates or change a CA. " +
 				"It changes only files there, and says which to copy. See docs/start/cluster.md.",
-			Options: []string{"out", "nodes", "external", "fsync", "replace", "remove", "renew", "rotate-ca", "check"},
-			Rare:    []string{"client-cert", "client-key", "client-ca", "promote", "demote", "ca", "skip-check"},
+			Options: []string{"out", "nodes", "external", "no-fsync", "replace", "remove", "renew", "rotate-ca", "check"},
+			Rare:    []string{"client-cert", "client-key", "client-ca", "fsync", "promote", "demote", "ca", "skip-check"},
 			Examples: []string{
 				"barnabas init --nodes kafka1,kafka2,kafka3 --out cluster",
 				"barnabas init --nodes 127.0.0.1,127.0.0.2,127.0.0.3 --out trial",
@@ -32,8 +32,9 @@ func Command() *cli.Command {
 			{Name: "external", Arg: "addresses",
 				Text: "A HOST:PORT for each node, in the order of --nodes, at which clients outside the network reach its port 9095. " +
 					"See " + externalPage + "."},
-			{Name: "fsync", Text: "Fsync every record before it is acknowledged, also on nodes that are added later. It lowers throughput. " +
-				"Transactions are fsynced without it."},
+			{Name: "no-fsync", Text: "Acknowledge records before they are on disk, also on nodes that are added later. " +
+				"A power loss on all nodes can then lose them. Transactions are still fsynced."},
+			{Name: "fsync", Text: "Undo --no-fsync: fsync every record before it is acknowledged, as nodes do by default."},
 			{Name: "replace", Arg: "old=new", Text: "Give a node another address. It keeps its id."},
 			{Name: "remove", Arg: "host", Text: "Forget a node, after barnabas decommission. At least three voters must remain."},
 			{Name: "promote", Arg: "host", Text: "Make a node a voter, such as to take the place of one that is to be removed."},

@@ -106,7 +106,7 @@ func (p *plan) editsOf(n node) (map[string]edit, error) {
 			delete(found, entry.Key)
 		}
 	}
-	if p.after.Fsync && found[fsyncKey].value == allTopics { // putFsync adds it
+	if p.fsync != "" { // the option overrules a line that was removed or changed
 		delete(found, fsyncKey)
 	}
 	if !n.Voter && found[controllerAuthKey].removed { // an earlier release wrote the file

@@ -102,12 +102,13 @@ func externalProperties() string {
 	return "\n" + t.String()
 }
 
-// newServerProperties returns the whole file of a node, but for the paragraph of --fsync.
+// newServerProperties returns the whole file of a node.
 func (c *cluster) newServerProperties(n node) string {
+	file := c.serverProperties(n)
 	if n.hasExternal() {
-		return c.serverProperties(n) + externalProperties()
+		file += externalProperties()
 	}
-	return c.serverProperties(n)
+	return file + fsyncProperties(c.fsyncTopics())
 }
 
 // putExternal completes the existing server.properties of a node whose outside address is new. It

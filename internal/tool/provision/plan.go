@@ -66,18 +66,17 @@ func (p *plan) createCluster() (err error) {
 		return err
 	}
 
-	p.after.Fsync = p.fsync
+	p.after.setFsync(p.fsync)
 	p.after.ClientCA.Current.External = len(p.ownCA) > 0
 	return p.after.setExternal(p.nodes, p.external)
 }
 
 // changeCluster computes p.after by applying the requested changes to a copy of p.before. Nodes are
-// added before roles change, and a step of a CA rotation comes last. The request can turn fsync on,
-// but not off.
+// added before roles change, and a step of a CA rotation comes last.
 func (p *plan) changeCluster() (err error) {
 	p.after = *p.before
 	p.after.Nodes = slices.Clone(p.before.Nodes)
-	p.after.Fsync = p.before.Fsync || p.fsync
+	p.after.setFsync(p.fsync)
 	for _, r := range p.replacements {
 		if err := p.after.replace(r.old, r.next); err != nil {
 			return err
@@ -275,8 +274,7 @@ func (p *plan) putNodes() error {
 			err = p.putControllerAuth(in(serverFile))
 		}
 		// Only the option itself brings back a line that the operator has removed.
-		needsFsync := p.fsync || (p.after.Fsync && isNewFile)
-		if err == nil && needsFsync {
+		if err == nil && p.fsync != "" {
 			err = p.putFsync(in(serverFile))
 		}
 		if err != nil {

@@ -93,7 +93,7 @@ func (c *cluster) serverProperties(n node) string {
 	t.set("balance.auto.enable", true)
 
 	t.section("After a power loss on all nodes, wait 10 minutes for the last one, and then go on with a majority.",
-		"Records that only the absent node had on disk are then missing. Remove the line to wait indefinitely.")
+		"Without fsync, records that only the absent node had on disk are then missing. Remove the line to wait indefinitely.")
 	t.set("majority.leader.election.wait.ms", 600000)
 
 	if c.RollByRetention {

@@ -57,8 +57,8 @@ func (p *plan) report(w io.Writer) {
 		p.reportNodeChanges(w)
 	}
 	p.reportExternal(w)
-	if p.after.Fsync && !p.before.Fsync {
-		fmt.Fprint(w, fsyncNotice)
+	if p.after.fsyncTopics() != p.before.fsyncTopics() {
+		p.reportFsync(w)
 	}
 	p.reportAuthorities(w)
 }
@@ -124,23 +124,23 @@ func (p *plan) reportCreation(w io.Writer) {
 	fmt.Fprintf(w, "\nThe schema registry is at https://%s and the web UI at https://%s.\n", first.at(registryPort), first.at(uiPort))
 	fmt.Fprintf(w, "Log in there as %s, with the password in %s.\n", adminUser, p.dir.join(adminFile))
 
-	if p.after.Fsync {
-		fmt.Fprint(w, fsyncNotice)
-	} else {
-		fmt.Fprint(w, noFsyncNotice)
-	}
+	p.reportFsync(w)
 	if len(p.after.Nodes) == 1 {
-		fmt.Fprintf(w, "One node has one copy of each record, so a lost disk loses records.\n")
-		return
+		fmt.Fprintf(w, "\nOne node has one copy of each record, so a lost disk loses records.\n")
 	}
-	if p.after.Fsync {
-		return
+}
+
+// reportFsync says what --fsync or --no-fsync means for a power loss.
+func (p *plan) reportFsync(w io.Writer) {
+	switch p.after.fsyncTopics() {
+	case allTopics:
+		fmt.Fprint(w, fsyncNotice)
+	case noTopics:
+		fmt.Fprint(w, noFsyncNotice)
+		if len(p.after.Nodes) > 1 {
+			fmt.Fprint(w, majorityNotice)
+		}
 	}
-	fmt.Fprint(w, `
-After a power loss on all nodes, a partition waits 10 minutes for its last replica, and then goes on
-with a majority. Acknowledged records that only the absent node had on disk are then missing. To wait
-indefinitely instead, remove majority.leader.election.wait.ms from each server.properties.
-`)
 }
 
 func (p *plan) reportStart(w io.Writer, nodes []node) {

@@ -23,7 +23,7 @@ type request struct {
 	promotions   []address
 	demotions    []address
 	renew        bool
-	fsync        bool
+	fsync        string // the value of fsyncKey that an option asks for, if any
 	step, onlyCA string
 
 	ownCertificates []ownCertificate
@@ -49,7 +49,14 @@ func parseRequest(a *cli.Args) (r request, err error) {
 		return r, err
 	}
 
-	r = request{out: a.Text("out"), renew: a.Has("renew"), fsync: a.Has("fsync"), step: a.Text("rotate-ca"), onlyCA: a.Text("ca")}
+	r = request{out: a.Text("out"), renew: a.Has("renew"), step: a.Text("rotate-ca"), onlyCA: a.Text("ca")}
+	switch {
+	case a.Has("fsync"):
+		r.fsync = allTopics
+	case a.Has("no-fsync"):
+		r.fsync = noTopics
+	}
+
 	r.nodes, err = parseAddresses(a.All("nodes"))
 	if err != nil {
 		return r, cli.Terse("--nodes: %v", err)
@@ -111,6 +118,9 @@ func checkOptions(a *cli.Args) error {
 		return cli.Usage("Give one --client-key for each --client-cert, in the same order")
 	}
 
+	if err := a.Exclude("fsync", "no-fsync"); err != nil {
+		return err
+	}
 	if err := a.Exclude("rotate-ca", "replace", "remove"); err != nil {
 		return err
 	}
@@ -121,7 +131,7 @@ func checkOptions(a *cli.Args) error {
 	if err := a.Exclude("demote", "promote", "remove", "replace", "rotate-ca", "check"); err != nil {
 		return err
 	}
-	return a.Exclude("check", "nodes", "external", "replace", "remove", "renew", "fsync", "rotate-ca", "client-cert", "client-ca")
+	return a.Exclude("check", "nodes", "external", "replace", "remove", "renew", "fsync", "no-fsync", "rotate-ca", "client-cert", "client-ca")
 }
 
 func parseAddresses(lists []string) ([]address, error) { return parseList(lists, parseAddress) }

@@ -28,30 +28,6 @@ func TestExpiredCertificatesDoNotStopTheirReplacement(t *testing.T) {
 	}
 }
 
-func TestFsyncAppliesToPresentAndLaterNodes(t *testing.T) {
-	const line = "log.flush.visible.topics=.*"
-	s := newSite(t, "--nodes a --fsync")
-	s.changes("--fsync")
-	s.run("--nodes a,b,c")
-	s.has("node-1/server.properties", line)
-	s.has("node-3/server.properties", line)
-
-	s = newSite(t, "--nodes a,b,c")
-	s.write("node-2/server.properties", s.files()["node-2/server.properties"]+"log.flush.visible.topics=orders\n")
-	s.changes("--fsync", stateFile, "node-1/server.properties", "node-3/server.properties")
-	s.has("node-1/server.properties", line)
-	if out := s.run("--fsync"); !strings.Contains(out, "node-2/server.properties has been edited") {
-		t.Errorf("the operator's own value is not reported:\n%s", out)
-	}
-}
-
-func TestAddingFsyncNamesItsEffectAndCost(t *testing.T) {
-	out := newSite(t, "--nodes a").run("--fsync")
-	if !strings.Contains(out, "every record is fsynced") || !strings.Contains(out, "lowers throughput") {
-		t.Errorf("the change is not explained:\n%s", out)
-	}
-}
-
 func TestClientsMustTrustTheRoot(t *testing.T) {
 	now := time.Now()
 	template := func(name string) *x509.Certificate {

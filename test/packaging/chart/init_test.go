@@ -100,7 +100,7 @@ func serviceSettings(t *testing.T, r recipe) *config.Broker {
 
 func TestTheChartAndTheServiceHaveTheSettingsOfInit(t *testing.T) {
 	t.Parallel()
-	for _, flags := range []string{"", "--fsync"} {
+	for _, flags := range []string{"", "--no-fsync"} {
 		r := followRecipe(t, flags)
 		promised, _, err := config.Load(filepath.Join(r.node, "server.properties"), nil)
 		must(t, err)
@@ -153,7 +153,7 @@ func valueOf(settings *config.Broker, d *config.Definition) any {
 func TestAnInstalledChartKeepsItsSecretAndItsOwnSettings(t *testing.T) {
 	t.Parallel()
 	const encoder, wait, fsync = "password.encoder.secret", "majority.leader.election.wait.ms", "log.flush.visible.topics"
-	secret := followRecipe(t, "--fsync").secret
+	secret := followRecipe(t, "--no-fsync").secret
 	for values, want := range map[string]string{
 		`config.password\.encoder\.secret=own`: "own",
 		`configFrom.password\.encoder\.secret.secret=sasl,configFrom.password\.encoder\.secret.key=password`: "admin-secret",
@@ -168,7 +168,7 @@ func TestAnInstalledChartKeepsItsSecretAndItsOwnSettings(t *testing.T) {
 	const creation = "auto.create.topics.enable"
 	maps.DeleteFunc(secret, func(key, _ string) bool { return key == encoder || key == wait || key == fsync || key == creation })
 	settings := podSettings(t, secret, "replicas=3")
-	if settings.Has(encoder) || settings.Has(wait) || settings.String(fsync) != "" || !settings.Bool(creation) {
+	if settings.Has(encoder) || settings.Has(wait) || settings.String(fsync) != ".*" || !settings.Bool(creation) {
 		t.Error("a Secret with only certificates and passwords changes the settings")
 	}
 }
