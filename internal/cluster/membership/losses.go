@@ -19,16 +19,17 @@ import (
 // beginSoleEpochs raises the leader epoch of each only replica that may have lost records. It
 // leads regardless, and a broker that registers before any controller has seen it gone, as a
 // single node always does, would lead in the same epoch. Consumers would then not notice that
-// offsets are used again. A new epoch harms nothing, so a crash without any sign of loss gets one too.
+// offsets are used again. A new epoch harms nothing, so a crash without any sign of loss gets one too,
+// even if the log fsyncs each record: a restored snapshot of a running broker looks the same.
 func (r *rejoin) beginSoleEpochs(ctx context.Context, replicas []assignment) error {
 	var pending []assignment
 	for _, rep := range replicas {
 		if rep.replicated {
 			continue
 		}
-		exposed := !r.inherited && r.survey.Exposed(r.logs, rep.TopicPartition)
+		crashed := !r.inherited && r.crashed
 		loss := r.loss(rep)
-		if exposed || len(r.interrupted) > 0 || loss.MayBeAcknowledged() { // an interruption can hide a crash
+		if crashed || len(r.interrupted) > 0 || loss.MayBeAcknowledged() { // an interruption can hide a crash
 			pending = append(pending, rep)
 		}
 	}
