@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,9 @@ import (
 var fsyncDiffers = problem.Define(problem.Definition{
 	Code: "fsync-differs", Severity: problem.Warning,
 	Meaning: "The brokers differ in `log.flush.visible.topics` or `log.flush.transactions`. What survives a power loss then " +
-		"depends on which of them are in sync, and which return. Kafka brokers are not compared.",
-	Remedy:  "Give every node [the same value](../operate/durability.md#fsync-everything), and restart them one at a time.",
-	Runbook: "docs/operate/durability.md#fsync-everything",
+		"depends on which of them are in sync, and which return. Kafka brokers are not compared, nor are the topics of releases before 0.13.0.",
+	Remedy:  "Give every node [the same value](../operate/durability.md#turning-fsync-off), and restart them one at a time.",
+	Runbook: "docs/operate/durability.md#turning-fsync-off",
 })
 
 const fsyncCommand = "fsync.settings"
@@ -33,14 +34,19 @@ const (
 	fsyncTransactionsKey = "log.flush.transactions"
 )
 
-// fsyncSettings has the values of those properties. It is empty for a broker that cannot tell them.
-type fsyncSettings map[string]string
+// fsyncSettings has the values of those properties. A value is empty if the broker does not tell it.
+type fsyncSettings struct {
+	// Releases before 0.13.0 have another default, and send this value under the property's name. Under a name
+	// of its own, no controller of either release compares the two, so a rolling upgrade raises no warning.
+	Topics       string `json:"topics,omitempty"`
+	Transactions string `json:"log.flush.transactions,omitempty"`
+}
 
 func (b *Broker) fsyncSettings() fsyncSettings {
 	c := b.Config.Load()
 	return fsyncSettings{
-		fsyncTopicsKey:       c.String(fsyncTopicsKey),
-		fsyncTransactionsKey: strconv.FormatBool(c.Bool(fsyncTransactionsKey)),
+		Topics:       cmp.Or(c.String(fsyncTopicsKey), "none"),
+		Transactions: strconv.FormatBool(c.Bool(fsyncTransactionsKey)),
 	}
 }
 
@@ -49,7 +55,7 @@ func (b *Broker) askFsyncSettings(ctx context.Context, id int32) (fsyncSettings,
 		return b.fsyncSettings(), true
 	}
 	if ours, identified := b.Peers.IsBarnabas(id); !ours {
-		return nil, identified
+		return fsyncSettings{}, identified
 	}
 	var settings fsyncSettings
 	err := b.callPeer(ctx, id, fsyncCommand, &settings)
@@ -59,18 +65,19 @@ func (b *Broker) askFsyncSettings(ctx context.Context, id int32) (fsyncSettings,
 func (b *Broker) fsyncSource() problem.Source {
 	settings := newPeerValues(b.Metadata, b.askFsyncSettings)
 	return func(ctx context.Context) ([]problem.Problem, error) {
-		all := settings.all(ctx)
-		return slices.Concat(fsyncProblems(all, fsyncTopicsKey), fsyncProblems(all, fsyncTransactionsKey)), nil
+		topics := map[string][]int32{}
+		transactions := map[string][]int32{}
+		for _, peer := range settings.all(ctx) {
+			topics[peer.value.Topics] = append(topics[peer.value.Topics], peer.broker)
+			transactions[peer.value.Transactions] = append(transactions[peer.value.Transactions], peer.broker)
+		}
+		return slices.Concat(fsyncProblems(fsyncTopicsKey, topics), fsyncProblems(fsyncTransactionsKey, transactions)), nil
 	}
 }
 
-func fsyncProblems(all []peerValue[fsyncSettings], key string) []problem.Problem {
-	brokers := map[string][]int32{}
-	for _, peer := range all {
-		if value, known := peer.value[key]; known {
-			brokers[value] = append(brokers[value], peer.broker)
-		}
-	}
+// fsyncProblems takes the brokers by their value of a property.
+func fsyncProblems(key string, brokers map[string][]int32) []problem.Problem {
+	delete(brokers, "")
 	if len(brokers) < 2 {
 		return nil
 	}
@@ -86,9 +93,7 @@ func fsyncProblems(all []peerValue[fsyncSettings], key string) []problem.Problem
 // describeFsyncValue shows no pattern that may name a topic (invariant 3).
 func describeFsyncValue(value string) string {
 	switch value {
-	case "":
-		return "unset"
-	case ".*", "true", "false":
+	case ".*", "none", "true", "false":
 		return value
 	}
 	return "a list of its own"
