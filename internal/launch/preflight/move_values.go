@@ -12,6 +12,8 @@ import (
 
 // This file names the properties whose values change when a broker leaves an external ZooKeeper.
 
+const fsyncKey = "log.flush.visible.topics"
+
 // changedByMove are the properties whose change needs no remark, or has a check of its own.
 var changedByMove = []string{
 	"process.roles", "node.id", "broker.id", "broker.id.generation.enable", "reserved.broker.max.id", "zookeeper.connect",
@@ -24,6 +26,16 @@ var changedByMove = []string{
 // default differs, or a quorum ignores it.
 func (r *Report) noteChangedValues() {
 	changes := r.Config.ChangesFrom(r.current)
+
+	// No line can keep this property unset, since an empty value gives the new default. "none" has that effect.
+	if c, changed := changes[fsyncKey]; changed && c.Old == "" {
+		c.Old = "none"
+		changes[fsyncKey] = c
+		if c.New == c.Old {
+			delete(changes, fsyncKey)
+		}
+	}
+
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
 		wasUnused := strings.HasPrefix(key, "group.share.") && !r.current.Shares()
 		if wasUnused || r.belongsToMove(key) {

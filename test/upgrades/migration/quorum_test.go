@@ -101,6 +101,7 @@ func TestAClusterMovesToAQuorumAndBack(t *testing.T) {
 	s.Run("features disable --feature transaction.version")
 
 	fixture.Contains(t, s.checkBeforehand(), "set group.initial.rebalance.delay.ms=3000", "set log.flush.transactions=false",
+		"log.flush.visible.topics changes from none to .*; to keep it, set log.flush.visible.topics=none",
 		"set group.coordinator.rebalance.protocols=classic", "inter.broker.protocol.version: Ignored")
 	for mistake, want := range map[string]string{
 		"node.id=2":              "node.id",

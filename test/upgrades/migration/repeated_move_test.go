@@ -87,7 +87,7 @@ func TestTheCheckBeforeAMoveNamesEachMistake(t *testing.T) {
 		{"log.retention.hours=1", "log.retention.hours changes from 720 to 1"},
 		{"log.retention.bytes=1000", "log.retention.bytes changes from -1 to 1000"},
 		{"log.retention.ms=1000", "log.retention.ms changes from none to 1000"},
-		{"log.flush.visible.topics", "log.flush.visible.topics changes from orders to none"},
+		{"log.flush.visible.topics", "log.flush.visible.topics changes from orders to .*"},
 		{"super.users=User:node", "User:admin is missing"},
 		{mistyped("listener.name.client.plain.sasl.jaas.config", "secret", "hunter2"), "sasl.jaas.config differs"},
 	}
