@@ -145,6 +145,7 @@ func (o *options) brokerConfig(id int, dir, zookeeper string, quorum map[string]
 		"transaction.state.log.replication.factor": replicas,
 		"transaction.state.log.num.partitions":     replicas,
 		"transaction.state.log.min.isr":            "1",
+		"log.flush.visible.topics":                 "none",
 		"group.initial.rebalance.delay.ms":         "0",
 		"controlled.shutdown.retry.backoff.ms":     "100",
 	}

@@ -49,5 +49,7 @@ func TestTestcontainersAddsAUserThroughConfigure(t *testing.T) {
 			`KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="secret"; };`),
 	}
 	real.Start(t, "testcontainers", cmd)
-	loggedIn(fixture.UserOf(t, address), "admin", "secret").Await("export --only users", "name: admin")
+	admin := loggedIn(fixture.UserOf(t, address), "admin", "secret")
+	admin.Await("export --only users", "name: admin")
+	admin.Succeeds("configs describe --broker 1 --all", "log.flush.visible.topics=none")
 }
