@@ -149,10 +149,10 @@ func (w *world) startBankBrokers(rng *random, mode bankMode) bank.Cluster {
 		chosen[flushTransactions] = "true"
 	}
 	if mode.fsyncInput {
-		chosen["log.flush.visible.topics"] = ".*-" + string(bank.Transfers)
+		chosen[flushTopics] = ".*-" + string(bank.Transfers)
 	}
 	if mode.fsync {
-		chosen["log.flush.visible.topics"] = ".*"
+		chosen[flushTopics] = ".*"
 	}
 	w.chooseReplication(rng, chosen)
 	w.history.add("setup", "latency up to %v, 3 brokers with %v", w.net.latency, chosen)

@@ -179,6 +179,7 @@ func (m *machine) losePageCacheLocked(rng *random) {
 	disk := m.disk.CrashClone(pick(rng, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome, vfs.KillProcess), rng.Rand)
 	m.w.must(disk.SyncAll("/")) // what has survived was on the disk
 	m.damageLocked(disk)
+	m.excuseNewLogsLocked()
 }
 
 func powerLoss(m *machine, rng *random, d time.Duration) {
@@ -247,7 +248,9 @@ func staleDisk(m *machine, rng *random, d time.Duration) {
 		m.powerOffLocked(d)
 	}
 	m.process.exitLocked(d)
-	if backup := (image{m, m.backup}); (!reboot || backup.cleanShutdown()) && !backup.outdated() {
+	backup := image{m, m.backup}
+	rebootShows := reboot && !backup.cleanShutdown() && !m.w.fsync.everything
+	if !rebootShows && !backup.outdated() {
 		// Neither the disk nor ZooKeeper shows that it is old.
 		for _, p := range m.w.tree.partitions() {
 			m.w.ledger.rollBack(p.partitionID)

@@ -84,6 +84,7 @@ const (
 	availability = "availability"
 	space        = "space"
 	validation   = "validation"
+	falseAlarm   = "false alarm"
 	panics       = "panic"
 )
 

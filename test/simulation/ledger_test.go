@@ -105,6 +105,8 @@ type groupPartition struct {
 type ledger struct {
 	// durableTransactions says that no fault of the seed excuses harm to a transaction. It is set before the brokers start.
 	durableTransactions bool
+	// durableRecords says the same of all records and committed offsets.
+	durableRecords bool
 
 	mu       sync.Mutex
 	messages []*message // by id-1
@@ -166,6 +168,9 @@ func (l *ledger) observe(p partitionID, log entries) {
 }
 
 func (l *ledger) destroy(p partitionID, log entries) {
+	if l.durableRecords { // then none of them may have been promised
+		return
+	}
 	l.update(p, func(a *account) { log.addTo(a.destroyed) })
 }
 

@@ -43,13 +43,15 @@ func clusterReboot(m *machine, rng *random, d time.Duration) {
 	}
 }
 
-// keepsFsyncedData reports whether no fault of the seed gives a broker reason to doubt what it has fsynced.
+// harmlessToFsyncedData are the faults that give a broker no reason to doubt what it has fsynced.
+var harmlessToFsyncedData = []string{
+	"kill", "restart", "power-loss", "cluster-power-loss", "full-disk", "partition", "connection-reset",
+	"pause", "session-expiry", "lost-response", "stale-reads",
+}
+
+// keepsFsyncedData reports whether the seed has only such faults.
 func (w *world) keepsFsyncedData() bool {
-	harmless := []string{
-		"kill", "restart", "power-loss", "cluster-power-loss", "full-disk", "partition", "connection-reset",
-		"pause", "session-expiry", "lost-response", "stale-reads",
-	}
-	return !slices.ContainsFunc(w.faults, func(f fault) bool { return !slices.Contains(harmless, f.name) })
+	return !slices.ContainsFunc(w.faults, func(f fault) bool { return !slices.Contains(harmlessToFsyncedData, f.name) })
 }
 
 // isDurable reports whether txn, which may be nil, must survive every fault of the seed.
