@@ -24,9 +24,9 @@ type side struct {
 	dir  string // log.dirs
 }
 
-// both starts the two brokers beside each other.
+// both starts the two brokers beside each other. Neither fsyncs a topic that does not ask for it.
 func both(t *testing.T) (ours, kafka side) {
-	b := real.Barnabas(t, 1)
+	b := real.Barnabas(t, 1, real.NoFsync)
 	k := real.KafkaFullSize(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9")
 	return side{"barnabas", b.Addr, b.PID(), b.Dir}, side{"kafka 3.9.1", k.Addr, k.PID(), k.Dir}
 }

@@ -32,7 +32,7 @@ import (
 // openLog makes a log directory with one partition, or opens it again.
 func openLog(t *testing.T, dir string, properties map[string]string) (*storage.Manager, *storage.Log) {
 	t.Helper()
-	all := map[string]string{"broker.id": "1", "log.retention.ms": "-1"}
+	all := map[string]string{"broker.id": "1", "log.retention.ms": "-1", "log.flush.visible.topics": "none"}
 	for k, v := range properties {
 		all[k] = v
 	}

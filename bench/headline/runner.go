@@ -75,10 +75,10 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 	if len(r.saved.Cells) == 0 {
 		systems := append(slices.Clone(peers), floor, previous)
 		if r.secure {
-			systems = slices.Concat(defaultSystems, []string{noFsync, allFsync, slowDisk, injectorAlone, previousFsync, floor, slowFloor})
+			systems = slices.Concat(defaultSystems, []string{noFsync, slowDisk, injectorAlone, previousFsync, floor, slowFloor})
 		}
 		if r.sustained {
-			systems = slices.Concat(defaultSystems, []string{allFsync, floor})
+			systems = slices.Concat(defaultSystems, []string{noFsync, kafkaFsync, previousFsync, floor})
 		}
 		return fmt.Errorf("nothing matches -run and -systems; the workloads are %v, and the systems %q",
 			slices.Compact(slices.Sorted(slices.Values(names))), systems)

@@ -51,10 +51,12 @@ type secureCluster struct {
 	fsyncDelay time.Duration
 }
 
+func isKafka(system string) bool { return system == kafka4 || system == kafkaFsync }
+
 func (c secureCluster) systems(r *runner) []*system {
 	clientPort := port(r.newAddr())
 	r.port += 2 // the controller's and the internal listener
-	s := &system{name: c.name, jvm: c.name == kafka4, firstID: 1, dir: filepath.Join(r.dir, clientPort), launch: c.launch}
+	s := &system{name: c.name, jvm: isKafka(c.name), firstID: 1, dir: filepath.Join(r.dir, clientPort), launch: c.launch}
 	for id := 1; id <= clusterSize; id++ {
 		s.brokers = append(s.brokers, &process{
 			addr:       fmt.Sprintf("127.0.0.%d:%s", id, clientPort),

@@ -37,25 +37,9 @@ func (r *results) renderSecure() error {
 		replaceSections(methodPage, map[string]string{"calibration": r.calibration()}))
 }
 
-// pooled returns a copy in which two systems that do the same work in a workload each have the rounds of both.
-func (r *results) pooled(workload, a, b string) *results {
-	rounds := slices.Concat(r.cell(workload, a).Rounds, r.cell(workload, b).Rounds)
-	pooled := *r
-	pooled.Cells = nil
-	for _, c := range r.Cells {
-		if c.Workload == workload && (c.System == a || c.System == b) {
-			c = new(*c)
-			c.Rounds = rounds
-		}
-		pooled.Cells = append(pooled.Cells, c)
-	}
-	return &pooled
-}
-
 func (r *results) secureTables() string {
-	r = r.pooled("produce", barnabas, noFsync).pooled("transactions", barnabas, allFsync)
 	return strings.Join([]string{
-		r.byFigure([]string{barnabas, noFsync, allFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...),
+		r.byFigure([]string{barnabas, noFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...),
 		"The disk's *floor* is the records/s of a program that only appends and fsyncs three copies of the same batches. " +
 			"A producer has at most five batches of a partition in flight, so one fsync can cover no more. " +
 			"The last two rows write a single journal for each node, which Barnabas does not.\n",
@@ -114,7 +98,7 @@ func quotient(a, b *cell, m metric) string {
 
 func (r *results) fsyncRatios() string {
 	row := func(title, workload string, m metric, base, slowBase *cell) []string {
-		return []string{title, quotient(r.cell(workload, allFsync), base, m), quotient(r.cell(workload, slowDisk), slowBase, m)}
+		return []string{title, quotient(r.cell(workload, barnabas), base, m), quotient(r.cell(workload, slowDisk), slowBase, m)}
 	}
 	toSystem := func(title, workload string, m metric, system string) []string {
 		base := r.cell(workload, system)
@@ -124,7 +108,7 @@ func (r *results) fsyncRatios() string {
 		return row(title, "produce", rate, r.cell(workload, floor), r.cell(workload, slowFloor))
 	}
 	return table([][]string{
-		{"", allFsync, slowDisk},
+		secureHeader([]string{barnabas, slowDisk}),
 		toSystem("Produced records/s, against no fsync", "produce", rate, noFsync),
 		toSystem("Produced records/s in these short rounds, against Kafka without fsync", "produce", rate, kafka4),
 		toFloor("Produced records/s, against the floor with an fsync for each batch", "disk-files"),
@@ -135,7 +119,7 @@ func (r *results) fsyncRatios() string {
 
 func (r *results) injectorCost() string {
 	kept := func(workload string) string {
-		return quotient(r.cell(workload, injectorAlone), r.cell(workload, allFsync), rate)
+		return quotient(r.cell(workload, injectorAlone), r.cell(workload, barnabas), rate)
 	}
 	return fmt.Sprintf("The injector of the 2 ms adds %s ms to a call on an idle machine. Set to no delay, it adds %s ms, "+
 		"and leaves %s of the records/s and %s of the transactions per second.\n",
@@ -162,7 +146,7 @@ func (r *results) secureEnvironment(target, samples string) string {
 	var builds, warmUps []string
 	for _, c := range r.Cells {
 		builds = append(builds, c.Build)
-		if c.System == kafka4 {
+		if isKafka(c.System) {
 			warmUps = append(warmUps, minutes(c.WarmUpSeconds))
 		}
 	}

@@ -33,7 +33,8 @@ const prefetch = 1000
 var peerSuite = suite{
 	startup: 15 * time.Second,
 	systems: func(r *runner) []*system {
-		return []*system{r.kafkaSystem(barnabas, brokerOptions{}), r.kafkaSystem(kafka3, brokerOptions{}), r.kafkaSystem(kafka4, brokerOptions{}),
+		byTopic := brokerOptions{properties: []string{fsyncNoTopic}} // the workloads with fsync ask for it
+		return []*system{r.kafkaSystem(barnabas, byTopic), r.kafkaSystem(kafka3, brokerOptions{}), r.kafkaSystem(kafka4, brokerOptions{}),
 			r.nats(false, true), r.rabbitMQ(rabbitClassic), r.rabbitMQ(rabbitLog), r.activeMQ(false, true), r.floorSystem()}
 	},
 	workloads: []workload{

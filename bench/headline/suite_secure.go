@@ -17,12 +17,20 @@ var defaultSystems = []string{barnabas, previous, kafka4}
 // The other systems of the secure run.
 const (
 	noFsync       = "Barnabas, no fsync"
-	allFsync      = "Barnabas, fsync"
+	kafkaFsync    = kafka4 + ", fsync"
 	slowDisk      = "Barnabas, fsync + 2 ms"
 	injectorAlone = "Barnabas, fsync + 0 ms"
 	previousFsync = previous + ", fsync"
 	slowFloor     = floor + " + 2 ms"
 )
+
+const (
+	fsyncEveryTopic = "log.flush.visible.topics=.*"
+	fsyncNoTopic    = "log.flush.visible.topics=none"
+)
+
+// fsyncNothing are the properties of noFsync.
+var fsyncNothing = []string{fsyncNoTopic, "log.flush.transactions=false"}
 
 const (
 	securePartitions = 48
@@ -35,22 +43,20 @@ func secureSuites(o options) []suite {
 	on := func(c secureCluster) suite {
 		return suite{startup: 3 * time.Second, systems: c.systems, workloads: secureWorkloads(o)}
 	}
-	fsync := []string{"log.flush.visible.topics=.*"}
 	var suites []suite
 	if o.previous != "" {
 		suites = append(suites,
-			on(secureCluster{name: previousFsync, binary: o.previous, properties: fsync}),
+			on(secureCluster{name: previousFsync, binary: o.previous, properties: []string{fsyncEveryTopic}}),
 			on(secureCluster{name: previous, binary: o.previous}))
 	}
 	kafka := on(secureCluster{name: kafka4, binary: o.binary, properties: kafkaOnInit})
 	kafka.warmUp = (*runner).warmKafka
 	return append(suites,
 		on(secureCluster{name: barnabas, binary: o.binary}),
-		on(secureCluster{name: noFsync, binary: o.binary, properties: []string{"log.flush.transactions=false"}}),
-		on(secureCluster{name: allFsync, binary: o.binary, properties: fsync}),
+		on(secureCluster{name: noFsync, binary: o.binary, properties: fsyncNothing}),
 		diskSuite,
-		on(secureCluster{name: injectorAlone, binary: o.binary, properties: fsync, fsyncDelay: time.Nanosecond}),
-		on(secureCluster{name: slowDisk, binary: o.binary, properties: fsync, fsyncDelay: slowFsync}),
+		on(secureCluster{name: injectorAlone, binary: o.binary, fsyncDelay: time.Nanosecond}),
+		on(secureCluster{name: slowDisk, binary: o.binary, fsyncDelay: slowFsync}),
 		kafka)
 }
 
@@ -63,11 +69,11 @@ func secureWorkloads(o options) []workload {
 		{name: "produce", length: 4, rounds: 3, round: spreadProduce, warmUp: spreadProduce},
 		{name: "transactions", length: 4, rounds: 3, round: transactions, warmUp: transactions},
 		{name: "connect", length: 2, rounds: 3, only: defaultsAnd(), round: connections, warmUp: connections},
-		{name: "end-to-end", length: 11, rounds: 3, only: defaultsAnd(allFsync, slowDisk, previousFsync),
+		{name: "end-to-end", length: 11, rounds: 3, only: defaultsAnd(noFsync, slowDisk, previousFsync),
 			round:  endToEnd{partitions: securePartitions, interval: 5 * time.Millisecond}.round,
 			warmUp: endToEnd{partitions: securePartitions, interval: 2 * time.Millisecond}.round},
-		{name: "idle", length: 8, rounds: 1, only: defaultsAnd(allFsync), round: idle},
-		{name: "streams", length: 8, rounds: 1, only: defaultsAnd(noFsync, allFsync, slowDisk), setup: time.Minute,
+		{name: "idle", length: 8, rounds: 1, only: defaultsAnd(noFsync), round: idle},
+		{name: "streams", length: 8, rounds: 1, only: defaultsAnd(noFsync, slowDisk), setup: time.Minute,
 			round: job.round, warmUp: job.round},
 	}
 }

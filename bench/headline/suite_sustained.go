@@ -52,11 +52,14 @@ func sustainedSuite(r *runner) suite {
 func sustainedSystems(r *runner) []*system {
 	clusters := []secureCluster{
 		{name: barnabas, binary: r.binary},
-		{name: allFsync, binary: r.binary, properties: []string{"log.flush.visible.topics=.*"}},
+		{name: noFsync, binary: r.binary, properties: fsyncNothing},
 		{name: kafka4, binary: r.binary, properties: kafkaOnInit},
+		{name: kafkaFsync, binary: r.binary, properties: slices.Concat(kafkaOnInit, []string{"log.flush.interval.messages=1"})},
 	}
 	if r.previous != "" {
-		clusters = append(clusters, secureCluster{name: previous, binary: r.previous})
+		clusters = append(clusters,
+			secureCluster{name: previous, binary: r.previous},
+			secureCluster{name: previousFsync, binary: r.previous, properties: []string{fsyncEveryTopic}})
 	}
 	systems := []*system{{name: floor, dir: r.dir}}
 	for _, c := range clusters {

@@ -9,8 +9,10 @@ import (
 
 func (r *results) renderSustained() error {
 	// The latency rounds have no warm-up of their own, and take their rate from those with default batches.
-	if r.cell("default-batches", kafka4).StillWarming {
-		r.cell("half-rate", kafka4).StillWarming = true
+	for _, kafka := range []string{kafka4, kafkaFsync} {
+		if r.cell("default-batches", kafka).StillWarming {
+			r.cell("half-rate", kafka).StillWarming = true
+		}
 	}
 
 	section := r.sustainedTables() + "\n" + r.secureEnvironment("bench-sustained", sustainedResultsName)
@@ -21,7 +23,7 @@ func (r *results) renderSustained() error {
 
 func (r *results) sustainedTables() string {
 	halfRate := "Acknowledgement at " + number(r.halfOfKafkasRate()) + " records/s, half of Kafka's rate: "
-	figures := r.byFigure([]string{barnabas, allFsync, kafka4, previous, floor},
+	figures := r.byFigure([]string{barnabas, noFsync, kafkaFsync, kafka4, previousFsync, previous, floor},
 		figure{"Default batches: records/s", "default-batches", rate},
 		figure{"Default batches: CPU per record, µs", "default-batches", cpuPerRecord},
 		figure{"Default batches: cores busy, %", "default-batches", coresBusy},
@@ -44,12 +46,14 @@ func (r *results) sustainedTables() string {
 func (r *results) sustainedRatios() string {
 	row := func(title, workload string, m metric, system string) []string {
 		base := r.cell(workload, system)
-		return []string{title, quotient(r.cell(workload, barnabas), base, m), quotient(r.cell(workload, allFsync), base, m)}
+		return []string{title, quotient(r.cell(workload, barnabas), base, m), quotient(r.cell(workload, noFsync), base, m)}
 	}
 	return table([][]string{
-		secureHeader([]string{barnabas, allFsync}),
+		secureHeader([]string{barnabas, noFsync}),
 		row("Default batches: records/s, against Kafka", "default-batches", rate, kafka4),
+		row("Default batches: records/s, against Kafka with fsync", "default-batches", rate, kafkaFsync),
 		row("Batches of 128 KiB: records/s, against Kafka", "large-batches", rate, kafka4),
+		row("Batches of 128 KiB: records/s, against Kafka with fsync", "large-batches", rate, kafkaFsync),
 		row("Batches of 128 KiB: records/s, against the floor", "large-batches", rate, floor),
 		row("Batches of 128 KiB: CPU per record, against Kafka", "large-batches", cpuPerRecord, kafka4),
 	})
@@ -57,8 +61,8 @@ func (r *results) sustainedRatios() string {
 
 // headline is the README's table, with the text that depends on it.
 func (r *results) headline() string {
-	systems := []string{barnabas, kafka4}
-	rows := [][]string{append([]string{""}, systems...)}
+	systems := []string{barnabas, kafkaFsync, noFsync, kafka4}
+	rows := [][]string{{"", barnabas + ", fsync (default)", kafkaFsync, noFsync, kafka4 + ", no fsync (default)"}}
 	for _, f := range []figure{
 		{"Records a second", "default-batches", rate},
 		{"Acknowledgement p99 at " + number(r.halfOfKafkasRate()) + " records/s, ms", "half-rate", p99},
@@ -66,7 +70,13 @@ func (r *results) headline() string {
 	} {
 		row := []string{f.title}
 		for _, system := range systems {
-			row = append(row, r.cell(f.workload, system).claim(f.metric))
+			c := r.cell(f.workload, system)
+			// Below that rate, a latency is only the time in the client's buffer.
+			if f.metric == p99 && c.median(rate) < 0.95*r.halfOfKafkasRate() {
+				row = append(row, "cannot keep that rate")
+				continue
+			}
+			row = append(row, c.claim(f.metric))
 		}
 		rows = append(rows, row)
 	}
