@@ -31,7 +31,7 @@ func rebootAll(c *fixture.Cluster) []*fixture.Node {
 }
 
 func TestFlinkStaysExactThroughARebootOfTheOnlyNode(t *testing.T) {
-	flinkSurvives(t, fixture.Start(t, 1, fixture.OnDisks(diskMegabytes)), rebootAll)
+	flinkSurvives(t, fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync), rebootAll)
 }
 
 func flinkSurvives(t *testing.T, c *fixture.Cluster, outages ...outage) {

@@ -23,13 +23,13 @@ func TestAConnectSourceStaysExactThroughEveryOutage(t *testing.T) {
 
 func throughEveryOutage(t *testing.T, survives func(*testing.T, *fixture.Cluster, ...outage)) {
 	t.Run("one node", func(t *testing.T) {
-		survives(t, fixture.Start(t, 1, fixture.OnDisks(diskMegabytes)), killAll, rebootAll, cutPower)
+		survives(t, fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync), killAll, rebootAll, cutPower)
 	})
 	t.Run("container", func(t *testing.T) {
-		survives(t, fixture.Start(t, 1, fixture.InContainersOnBtrfs(diskMegabytes)), killAll)
+		survives(t, fixture.Start(t, 1, fixture.InContainersOnBtrfs(diskMegabytes), fixture.WithoutFsync), killAll)
 	})
 	t.Run("three nodes", func(t *testing.T) {
-		c := fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), fixture.With("min.insync.replicas=2"))
+		c := fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, fixture.With("min.insync.replicas=2"))
 		rebootLeader := func(c *fixture.Cluster) []*fixture.Node {
 			admin := c.Admin()
 			defer admin.Close()

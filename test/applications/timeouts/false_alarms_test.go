@@ -39,7 +39,7 @@ type site struct {
 }
 
 func newSite(t *testing.T, options ...fixture.Option) *site {
-	s := &site{Secured: fixture.NewSecured(t, 1, []string{"--fsync"}, options...), t: t, settings: t.TempDir()}
+	s := &site{Secured: fixture.NewSecured(t, 1, nil, options...), t: t, settings: t.TempDir()}
 	s.Start(s.Nodes...)
 	s.Run("users create app --produce * --consume * --group * --transactional-id * --out " + s.settings)
 	return s

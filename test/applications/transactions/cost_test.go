@@ -23,7 +23,7 @@ import (
 // latency, and many give the throughput. The "plain" rows write single records to another topic.
 func BenchmarkTransactions(b *testing.B) {
 	lastRelease := fixture.OfRelease(real.PreviousRelease)
-	off := fixture.With("log.flush.transactions=false")
+	off := fixture.With(real.NoFsync, "log.flush.transactions=false")
 	for _, system := range []struct {
 		name   string
 		start  func(*testing.B) (bootstrap string)

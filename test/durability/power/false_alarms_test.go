@@ -16,7 +16,7 @@ import (
 
 // A file's size can reach the disk before all of its sectors, and the others then read as zeros.
 func TestAHalfWrittenBatchAbortsNoTransaction(t *testing.T) {
-	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.With("transaction.state.log.num.partitions=1"))
+	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, fixture.With("transaction.state.log.num.partitions=1"))
 	s := newScript(t, c, 1, commit, leaveOpen)
 	s.run()
 	c.LosePower(c.Nodes...)
@@ -38,7 +38,7 @@ func TestAHalfWrittenBatchAbortsNoTransaction(t *testing.T) {
 
 // A container without a volume gets a new mount of its layers at each start, with the next free device number.
 func TestARestartOnOverlayfsAbortsNothingAndReportsNoLoss(t *testing.T) {
-	c := fixture.New(t, 1, fixture.OnDisks(diskMegabytes))
+	c := fixture.New(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync)
 	node := c.Node(1)
 	shell := func(line string) {
 		cmd := exec.Command("sh", "-ec", line)

@@ -28,7 +28,7 @@ func survivesOutage(t *testing.T, c *fixture.Cluster, outage func(scripts []*scr
 
 func TestTransactionsSurviveAPowerLossWithOneNodeDown(t *testing.T) {
 	start := func(t *testing.T, property string) *fixture.Cluster {
-		return fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), shortSessions, fixture.With("min.insync.replicas=2", property))
+		return fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, shortSessions, fixture.With("min.insync.replicas=2", property))
 	}
 	t.Run("it was stopped before", func(t *testing.T) {
 		c := start(t, "majority.leader.election.wait.ms=1000")
@@ -65,7 +65,7 @@ func TestTransactionsSurviveAPowerLossWithOneNodeDown(t *testing.T) {
 }
 
 func TestTransactionsSurviveAPowerLossDuringAReassignment(t *testing.T) {
-	c := fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), shortSessions, fixture.With("min.insync.replicas=1"))
+	c := fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, shortSessions, fixture.With("min.insync.replicas=1"))
 	survivesOutage(t, c, func(scripts []*script) {
 		admin := c.Admin()
 		reassign := func(replicas ...int32) {
@@ -91,7 +91,7 @@ func TestTransactionsSurviveAPowerLossDuringAReassignment(t *testing.T) {
 }
 
 func TestTransactionsSurviveAPowerLossAfterCompactionAndAMove(t *testing.T) {
-	c := fixture.New(t, 1, fixture.OnDisks(diskMegabytes), fixture.With("log.cleaner.backoff.ms=50",
+	c := fixture.New(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, fixture.With("log.cleaner.backoff.ms=50",
 		"log.cleaner.min.cleanable.ratio=0.01", "offsets.topic.segment.bytes=1000", "transaction.state.log.segment.bytes=1000"))
 	node := c.Node(1)
 	second := filepath.Join(node.Disk.Path, "second")
@@ -121,8 +121,8 @@ func TestATieredTransactionReachesItsMirrorAndBackupThroughAPowerLoss(t *testing
 		return fixture.With("remote.log.storage.system.enable=true", "rsm.config.storage.root="+t.TempDir(),
 			"remote.log.manager.task.interval.ms=100", "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
 	}
-	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), tiering(), fixture.With(store...))
-	standby := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes))
+	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, tiering(), fixture.With(store...))
+	standby := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync)
 	s := newScript(t, c, 1, commit, abort, leaveOpen)
 	c.Run("configs alter --add-config remote.storage.enable=true,local.retention.ms=1,segment.ms=1 --topic " + s.name)
 	standby.Run(fmt.Sprintf("mirror create --name primary --source %s --topics %s", c.Bootstrap, s.name))
@@ -145,7 +145,7 @@ func TestATieredTransactionReachesItsMirrorAndBackupThroughAPowerLoss(t *testing
 	fixture.Equal(t, committedKeys(standby, s.name, 0), s.wantKeys...)
 
 	c.Run("backup now")
-	restored := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), tiering())
+	restored := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, tiering())
 	restored.Run("restore --from " + fixture.PropertiesFile(t, store...))
 	restored.LosePower(restored.Nodes...)
 	restored.Start(restored.Nodes...)

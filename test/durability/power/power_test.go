@@ -61,7 +61,7 @@ func survives(t *testing.T, findings bank.Findings) {
 }
 
 func TestWithFsyncTheApplicationIsExactThroughAnyPowerLoss(t *testing.T) {
-	c := threeNodes(t, "log.flush.visible.topics=.*")
+	c := threeNodes(t)
 	run := c.StartBank(bank.New(bank.Options{}))
 	fixture.Check(t, run.Await(2))
 	for round := range rounds() {
@@ -75,7 +75,7 @@ func TestWithFsyncTheApplicationIsExactThroughAnyPowerLoss(t *testing.T) {
 }
 
 func TestWithoutFsyncOnlyAPowerLossOfAllNodesLosesAnything(t *testing.T) {
-	c := threeNodes(t, unsyncedTransactions)
+	c := threeNodes(t, real.NoFsync, unsyncedTransactions)
 	b := bank.New(bank.Options{})
 	run := c.StartBank(b)
 	fixture.Check(t, run.Await(2))
@@ -108,7 +108,7 @@ func TestWithoutFsyncOnlyAPowerLossOfAllNodesLosesAnything(t *testing.T) {
 func TestATransactionThatItsCoordinatorForgotIsAborted(t *testing.T) {
 	for _, protocol := range []int{1, 2} {
 		t.Run(fmt.Sprint("protocol ", protocol), func(t *testing.T) {
-			c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.With(unsyncedTransactions))
+			c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.With(real.NoFsync, unsyncedTransactions))
 			b := bank.New(bank.Options{Replicas: 1, Protocol: protocol, NoQueue: true})
 			run := c.StartBank(b)
 			fixture.Check(t, run.Await(1))

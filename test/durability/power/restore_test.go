@@ -16,7 +16,7 @@ func TestRestoredOffsetsSurviveAPowerLoss(t *testing.T) {
 	original.Commit("billing", "orders", 0, 1)
 	original.Run("backup now")
 
-	restored := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes))
+	restored := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync)
 	restored.Run("restore --from " + fixture.PropertiesFile(t, store...))
 	restored.LosePower(restored.Nodes...)
 	restored.Start(restored.Nodes...)

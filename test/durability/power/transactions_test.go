@@ -22,7 +22,7 @@ func TestTransactionsGoOnAfterARebootOrAPowerLossOfAllNodes(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " replicas"), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-			c := fixture.Start(t, nodes, fixture.OnDisks(diskMegabytes), shortSessions)
+			c := fixture.Start(t, nodes, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, shortSessions)
 			var scripts []*script
 			for _, protocol := range []int{1, 2} {
 				// Under protocol 1 the steps share an epoch, so only their markers tell them apart.
@@ -51,8 +51,8 @@ func TestTransactionsGoOnAfterARebootOrAPowerLossOfAllNodes(t *testing.T) {
 	}
 }
 
-func TestByDefaultAPowerLossHarmsNoTransactionOfTheApplication(t *testing.T) {
-	c := threeNodes(t)
+func TestWithoutFsyncAPowerLossHarmsNoTransactionOfTheApplication(t *testing.T) {
+	c := threeNodes(t, real.NoFsync)
 	b := bank.New(bank.Options{Sink: true, NoQueue: true})
 	run := c.StartBank(b)
 	fixture.Check(t, run.Await(2))
@@ -69,7 +69,7 @@ func TestByDefaultAPowerLossHarmsNoTransactionOfTheApplication(t *testing.T) {
 // On btrfs, a broker cannot tell a container's restart from a volume that was mounted again.
 func TestAContainersRestartTearsNoCommitAndReportsNoLoss(t *testing.T) {
 	const partitions = 100
-	c := fixture.Start(t, 1, fixture.InContainersOnBtrfs(diskMegabytes))
+	c := fixture.Start(t, 1, fixture.InContainersOnBtrfs(diskMegabytes), fixture.WithoutFsync)
 	c.Run(fmt.Sprint("topics create --topic wide --partitions ", partitions))
 	c.Produce("plain", "key=")
 	p := c.Transactor("wide", 1)
@@ -88,7 +88,7 @@ func TestAContainersRestartTearsNoCommitAndReportsNoLoss(t *testing.T) {
 }
 
 func TestAnOffsetBeyondTheLostTailOfItsInputSkipsNothingAndIsReported(t *testing.T) {
-	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes))
+	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync)
 	c.Produce("input", "kept=")
 	c.Node(1).Disk.Sync()
 	dropTail := markTail(t, c.Node(1), "input")
@@ -114,7 +114,7 @@ func TestAnOffsetBeyondTheLostTailOfItsInputSkipsNothingAndIsReported(t *testing
 
 // The coordinator is down until after the reboot, so it learns of both possible losses at once.
 func TestARebootDoesNotHideAnEarlierUncleanElection(t *testing.T) {
-	c := fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), shortSessions)
+	c := fixture.Start(t, 3, fixture.OnDisks(diskMegabytes), fixture.WithoutFsync, shortSessions)
 	complete := c.Node(1)
 	behind := c.Node(2)
 	create := "topics create --config min.insync.replicas=1 --topic "

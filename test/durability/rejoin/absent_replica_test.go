@@ -12,8 +12,7 @@ import (
 
 func TestAMajorityThatFsyncedServesAtOnceDespiteTornWrites(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 3, fixture.OnDisks(128), shortSessions,
-		fixture.With("log.flush.visible.topics=.*", "majority.leader.election.wait.ms=600000"))
+	c := fixture.Start(t, 3, fixture.OnDisks(128), shortSessions, fixture.With("majority.leader.election.wait.ms=600000"))
 	c.Run("topics create --topic t --replica-assignment 3:1:2 --config min.insync.replicas=2")
 	c.Produce("t", "kept=")
 	for _, n := range c.Nodes {

@@ -35,7 +35,7 @@ func tryToStart(t *testing.T, c *fixture.Cluster, node *fixture.Node) {
 
 func TestRestartsOnAFullDiskInventNoLoss(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1, fixture.OnDisks(64), shortSessions)
+	c := fixture.Start(t, 1, fixture.OnDisks(64), fixture.WithoutFsync, shortSessions)
 	node := c.Node(1)
 	c.Run("topics create --topic t --partitions 50")
 	plain := c.Client()
@@ -68,7 +68,7 @@ func TestRestartsOnAFullDiskInventNoLoss(t *testing.T) {
 
 func TestACrashAfterAStartOnAFullDiskInventsNoLoss(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1, fixture.OnDisks(64), shortSessions, fixture.With("keeper.dir="+t.TempDir()))
+	c := fixture.Start(t, 1, fixture.OnDisks(64), fixture.WithoutFsync, shortSessions, fixture.With("keeper.dir="+t.TempDir()))
 	node := c.Node(1)
 	c.Produce("t", "k=v")
 	node.Stop()

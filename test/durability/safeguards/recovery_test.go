@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/storage/manifest"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -17,7 +18,7 @@ import (
 // After a mere kill, recovery verifies only the last 64 MiB of a segment.
 func TestKillDuringPowerLossRecoveryRepeatsTheFullCheck(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1)
+	c := startCluster(t, 1, real.NoFsync)
 	b := c.Node(1)
 	c.CreateTopicOn("big", []int32{1})
 	producer := c.Client(kgo.DefaultProduceTopic("big"))

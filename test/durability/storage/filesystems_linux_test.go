@@ -207,7 +207,7 @@ func TestAnotherProgramsEarlierWriteErrorStopsNoBroker(t *testing.T) {
 	fixture.Check(t, os.Remove(large+".tmp"))
 
 	const partitions = 70 // enough for one syncfs to replace their fsyncs
-	c := fixture.New(t, 1)
+	c := fixture.New(t, 1, fixture.WithoutFsync)
 	n := c.Node(1)
 	n.Dir = filepath.Join(disk, "data")
 	c.Start(n)

@@ -80,7 +80,7 @@ func TestWhatWasAcknowledgedOrSeenSurvivesPowerLoss(t *testing.T) {
 func losePowerAgainAndAgain(t *testing.T, rounds int, flush, segmentBytes string, recordSize int) {
 	d := newDisk(t, 512)
 	logs := filepath.Join(d.mount, "log")
-	b := real.Barnabas(t, 1, flush, "log.dirs="+logs, "log.flush.offset.checkpoint.interval.ms=300", "log.segment.bytes="+segmentBytes)
+	b := real.Barnabas(t, 1, real.NoFsync, flush, "log.dirs="+logs, "log.flush.offset.checkpoint.interval.ms=300", "log.segment.bytes="+segmentBytes)
 	admin, err := kgo.NewClient(kgo.SeedBrokers(b.Addr))
 	if err != nil {
 		t.Fatal(err)

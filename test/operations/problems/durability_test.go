@@ -15,10 +15,9 @@ func TestGapsInDurabilityShowEverywhereAndClear(t *testing.T) {
 	t.Parallel()
 	store := filepath.Join(t.TempDir(), "backup")
 	fixture.Check(t, os.Mkdir(store, 0o700))
-	const fsync = "log.flush.visible.topics=.*"
 	allButOneFsync := func(t testing.TB, n *fixture.Node) {
-		if n.ID != 3 {
-			fixture.With(fsync)(t, n)
+		if n.ID == 3 {
+			fixture.WithoutFsync(t, n)
 		}
 	}
 	o := observe(t, 3, allButOneFsync, fixture.With(roomyDisk, real.PatientPeers,
@@ -44,12 +43,12 @@ func TestGapsInDurabilityShowEverywhereAndClear(t *testing.T) {
 		cause: func(observer) {}, // they differ from the start
 		check: func(o observer, _ status) {
 			// A rolling restart that turns fsync on waits in this way.
-			fixture.Contains(t, o.Run("status --wait=1m"), "log.flush.visible.topics is unset on brokers [3], .* on brokers [1 2]")
+			fixture.Contains(t, o.Run("status --wait=1m"), "log.flush.visible.topics is .* on brokers [1 2], none on brokers [3]")
 		},
 		cure: func(o observer) {
 			n := o.Node(3)
 			n.Stop()
-			fixture.With(fsync)(t, n)
+			fixture.With("log.flush.visible.topics=.*")(t, n)
 			o.Start(n)
 		},
 	}})

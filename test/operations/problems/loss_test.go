@@ -18,7 +18,7 @@ import (
 const shortSessions = "zookeeper.session.timeout.ms=6000"
 
 // unsyncedTransactions lets a power loss take markers and the coordinator's records.
-var unsyncedTransactions = fixture.With("log.flush.transactions=false")
+var unsyncedTransactions = fixture.With(real.NoFsync, "log.flush.transactions=false")
 
 func sizeOf(t *testing.T, path string) int64 { return int64(len(read(t, path))) }
 
@@ -38,7 +38,7 @@ func commit(t *testing.T, u fixture.User, producer *kgo.Client, topic string) {
 
 func TestEachProblemOfAPowerLossShowsEverywhereAndClears(t *testing.T) {
 	t.Parallel()
-	o := observe(t, 3, fixture.OnDisks(128), fixture.With(roomyDisk, real.PatientPeers, shortSessions,
+	o := observe(t, 3, fixture.OnDisks(128), fixture.WithoutFsync, fixture.With(roomyDisk, real.PatientPeers, shortSessions,
 		"replica.high.watermark.checkpoint.interval.ms=3600000", "majority.leader.election.wait.ms=1000"))
 	o.run([]problemCase{{
 		codes: []string{"election-waits"}, state: "unavailable", after: "degraded",

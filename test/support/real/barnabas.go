@@ -58,6 +58,9 @@ func Main(m *testing.M) {
 // of 3 s, a stall of a busy machine or its disk moves leaderships.
 const PatientPeers = "broker.failure.detection.ms=60000"
 
+// NoFsync is for a test whose subject is records that are only in the page cache. Transactions are still fsynced.
+const NoFsync = "log.flush.visible.topics=none"
+
 // BarnabasBroker is a running barnabas broker.
 type BarnabasBroker struct {
 	*Process

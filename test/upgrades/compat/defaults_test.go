@@ -10,7 +10,7 @@ import (
 	"barnabas/test/support/real"
 )
 
-// 0.12.0 has Kafka's defaults for replicas, and stores no count of partitions with an offset.
+// 0.12.0 has Kafka's defaults for replicas and fsync, and stores no count of partitions with an offset.
 func TestDefaultsChangeNodeByNodeAndFailNoWrite(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 3, fixture.OfRelease(real.Release0_12), fixture.With(real.PatientPeers))
@@ -31,6 +31,7 @@ func TestDefaultsChangeNodeByNodeAndFailNoWrite(t *testing.T) {
 			c.Commit("billing", "three", 0, int64(len(written)))
 			n.Binary = binary
 			c.Start(n)
+			fixture.Lacks(t, c.Output("status"), "differ in what they fsync")
 		}
 	}
 
