@@ -58,7 +58,7 @@ var runbooks = []struct {
 	{symptom: "The remote store fails", title: "Tiered storage", page: "docs/operate/copies/tiered-storage.md#when-something-fails"},
 	{symptom: "A share group drops records, or does not finish them", title: "Queues", page: "docs/develop/queues.md"},
 	{symptom: "One failure could lose records or stop writes", title: "`barnabas protect`", page: "docs/reference/commands/protect.md"},
-	{symptom: "Only some nodes fsync", title: "Fsync everything", page: "docs/operate/durability.md#fsync-everything"},
+	{symptom: "Only some nodes fsync", title: "Turning fsync off", page: "docs/operate/durability.md#turning-fsync-off"},
 	{symptom: "The quorum is at risk", title: "The quorum", page: "docs/operate/scaling/quorum.md"},
 	{symptom: "A Kafka broker has the logs of a deleted topic",
 		title: "Deleting a topic while a broker is down", page: "docs/operate/migration/rolling.md#deleting-a-topic-while-a-broker-is-down"},

@@ -19,8 +19,7 @@ var possibleLoss = problem.Define(problem.Definition{
 	Code: "possible-loss", Severity: problem.Warning,
 	Meaning: "A partition's leader may lack acknowledged records, because no complete replica was left: after a power loss " +
 		"without fsync, a corrupt or restored log, or an unclean election. The partition is served, in a new leader epoch.",
-	Remedy: "Check what the applications wrote last, and [fsync](../operate/durability.md#fsync-everything) if such a loss is " +
-		"unacceptable. The report ends with `barnabas acknowledge-loss`, or after 7 days.",
+	Remedy:  "Check what the applications wrote last. The report ends with `barnabas acknowledge-loss`, or after 7 days.",
 	Runbook: "docs/recover/set-aside.md",
 })
 

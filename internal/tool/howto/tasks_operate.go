@@ -206,7 +206,7 @@ var recoveryTasks = []Task{{
 	Words:  "tiered tier tiered-storage s3 offload cold remote object-store archive bucket azure gcs infinite storage",
 	Page:   "docs/operate/copies/tiered-storage.md",
 }, {
-	Phrase: "know what survives a power loss, or fsync every record",
+	Phrase: "know what survives a power loss, or turn fsync off",
 	Words:  "durability durable fsync acks persistent power-loss data-loss loss guarantee safe confirm reliability",
 	Page:   "docs/operate/durability.md#what-survives", InManual: true,
 }, {
