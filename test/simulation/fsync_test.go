@@ -2,12 +2,16 @@ package simulation
 
 import (
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/znode"
 )
 
 // This file says what brokers owe with the default settings for fsync.
@@ -45,6 +49,39 @@ func defaultFsync() fsyncMode {
 		properties[entry.Name] = *entry.Value
 	}
 	return fsyncMode{transactions: true, everything: true, properties: properties}
+}
+
+// noteMissingEmptyLogsLocked is called after a power loss. A log's directory need not be durable before its first
+// record, and a broker cannot tell that from one that was removed.
+func (m *machine) noteMissingEmptyLogsLocked() {
+	for _, p := range m.w.tree.partitions() {
+		holdsLog := func(dir string) bool {
+			exists, _ := vfs.Exists(m.disk, path.Join(dir, p.String()))
+			return exists
+		}
+		if !slices.Contains(p.Replicas, int32(m.host)) || slices.ContainsFunc(m.dirs, holdsLog) {
+			continue
+		}
+		m.w.ledger.update(p.partitionID, func(a *account) {
+			if len(a.promised) == 0 {
+				m.w.missingEmpty.Store(p.TopicPartition, true)
+			}
+		})
+	}
+}
+
+// checkLossReport handles a new child of znode.Losses or znode.PlainLosses.
+func (w *world) checkLossReport(data []byte) {
+	if !w.ledger.durableRecords {
+		return
+	}
+	losses, err := znode.DecodeLosses(data)
+	w.must(err)
+	for _, loss := range losses {
+		if _, excused := w.missingEmpty.Load(wire.TopicPartition{Topic: loss.Topic, Partition: loss.Partition}); !excused {
+			w.history.violate(falseAlarm, "a possible loss is reported") // the history names the partition
+		}
+	}
 }
 
 // simulatePowerLosses is simulate with power losses of all brokers among the faults of every seed.

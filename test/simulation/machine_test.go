@@ -54,8 +54,6 @@ type machine struct {
 	// torn is where power loss has left a hole in a log, until a broker has
 	// recovered it. Records behind the hole do not count as held.
 	torn map[wire.TopicPartition]int64
-	// newLogs has the time of creation of the logs that are still new.
-	newLogs map[wire.TopicPartition]time.Time
 }
 
 type fullDisk struct {
@@ -73,8 +71,6 @@ type process struct {
 	serving   atomic.Bool
 	degraded  atomic.Bool // it has seen a disk error, and may need a restart
 	trap      atomic.Pointer[trap]
-
-	servingSince time.Time // guarded by world.mu
 }
 
 // trap runs in place of a future disk operation.
@@ -92,7 +88,7 @@ func newMachine(w *world, h host, dirs []string, common map[string]string) *mach
 	c, err := config.NewBroker(properties)
 	w.must(err)
 	return &machine{w: w, host: h, name: fmt.Sprint("broker ", h), dirs: dirs, config: c, disk: vfs.NewMem(),
-		torn: map[wire.TopicPartition]int64{}, tampered: map[partitionID]bool{}, newLogs: map[wire.TopicPartition]time.Time{}}
+		torn: map[wire.TopicPartition]int64{}, tampered: map[partitionID]bool{}}
 }
 
 func brokerAddress(id int32) string { return host(id).addr(9092).String() }
@@ -148,7 +144,6 @@ func (p *process) run(o broker.Options) {
 		if !p.net.dead.Load() {
 			w.history.add(m.name, "serving")
 			p.serving.Store(true)
-			p.servingSince = time.Now()
 			if !p.degraded.Load() {
 				clear(m.torn)
 			}
@@ -187,7 +182,6 @@ func (p *process) exit(down time.Duration) {
 func (p *process) exitLocked(down time.Duration) {
 	p.m.downUntil = later(p.m.downUntil, time.Now().Add(down))
 	if !p.net.dead.Swap(true) {
-		p.ageLogsLocked()
 		p.net.exit()
 		p.terminate()
 		close(p.exited)
@@ -215,7 +209,6 @@ func (p *process) beforeIO(op vfs.Op, name string, n int) error {
 	if p.delayIO(op); p.net.dead.Load() {
 		return syscall.EIO
 	}
-	p.m.noteNewLog(op, name)
 	read := op == vfs.OpRead || op == vfs.OpStat || op == vfs.OpReadDir
 	if t := p.trap.Load(); t != nil && (t.reads || !read) && t.countdown.Add(-1) == 0 {
 		p.degraded.Store(true)

@@ -16,7 +16,6 @@ func TestAMajorityThatFsyncedServesAtOnceDespiteTornWrites(t *testing.T) {
 	c.Run("topics create --topic t --replica-assignment 3:1:2 --config min.insync.replicas=2")
 	c.Produce("t", "kept=")
 	for _, n := range c.Nodes {
-		awaitLine(t, n, ".barnabas_synced_logs", "t 0 0")
 		awaitLine(t, n, "replication-offset-checkpoint", "t 0 1")
 		n.Disk.Sync()
 	}
