@@ -72,6 +72,7 @@ func judgeSubjectAccess(described []topicMetadata, topic string, op acl.Operatio
 		return lacking
 	case t.AuthorizedOperations < 0:
 		return unreported
+	case op == acl.Write && acl.Operations(t.AuthorizedOperations).Has(acl.AlterConfigs): // a deployer may register too
 	case !acl.Operations(t.AuthorizedOperations).Has(op):
 		return lacking
 	}

@@ -166,7 +166,7 @@ func TestARegistryWithoutALoginIsGuardedByTheACLs(t *testing.T) {
 	t.Run("a revoked right ends at once", func(t *testing.T) {
 		changes := schemaChanges("team.revoked-value")
 		named.expect(t, changes[0][0], changes[0][1], http.StatusOK, "version 1")
-		grant(t, aliceOnTopic(acl.Deny, acl.Write, acl.Literal, "team.revoked"))
+		grant(t, aliceOnTopic(acl.Deny, acl.Write, acl.Literal, "team.revoked"), aliceOnTopic(acl.Deny, acl.AlterConfigs, acl.Literal, "team.revoked"))
 		named.expect(t, changes[1][0], changes[1][1], http.StatusForbidden, "needs Write on the topic team.revoked")
 	})
 
@@ -193,7 +193,7 @@ func TestOnlyAReportedRightAllowsAChangeOfASubject(t *testing.T) {
 		want      bool
 	}{
 		"the right":            {[]topicMetadata{{Topic: new("t"), AuthorizedOperations: 1 << acl.Write}}, true},
-		"other rights":         {[]topicMetadata{{Topic: new("t"), AuthorizedOperations: all &^ (1 << acl.Write)}}, false},
+		"other rights":         {[]topicMetadata{{Topic: new("t"), AuthorizedOperations: all &^ (1<<acl.Write | 1<<acl.AlterConfigs)}}, false},
 		"no rights":            {[]topicMetadata{{Topic: new("t")}}, false},
 		"an old broker":        {[]topicMetadata{{Topic: new("t"), AuthorizedOperations: math.MinInt32}}, false},
 		"a negative number":    {[]topicMetadata{{Topic: new("t"), AuthorizedOperations: -1}}, false},

@@ -21,7 +21,11 @@ const LEVELS = {
 };
 
 /** @type {(subject: Subject, needed: Operation) => string} */
-export const deniedOnSubject = ({ rights, topic }, needed) => denied(rights, needed, `the topic ${topic}`);
+const deniedOnSubject = ({ rights, topic }, needed) => denied(rights, needed, `the topic ${topic}`);
+
+/** @type {(subject: Subject) => string} */
+export const deniedToRegister = (subject) =>
+  deniedOnSubject(subject, "AlterConfigs") && deniedOnSubject(subject, "Write");
 
 /** @type {(name: string, subject: Subject) => import("../dialog.js").Form} */
 const compatibilityForm = (name, { compatibility }) => {

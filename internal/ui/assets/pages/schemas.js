@@ -6,7 +6,7 @@ import { count, words } from "../format.js";
 import { listParams, pagedTable, table } from "../table.js";
 import { href } from "../view.js";
 import { badge, card, heading, link, loaded, searchBox, select, stats, toolbar } from "../widgets.js";
-import { deniedOnSubject, subjectActions } from "./schema-actions.js";
+import { deniedToRegister, subjectActions } from "./schema-actions.js";
 import { FORMATS, readable, SchemaEditor } from "./schema-editor.js";
 
 // Schemas change rarely, and a list costs a request for each row.
@@ -129,7 +129,7 @@ export const subjectPage = (view) => {
           references(schema),
           card(
             view.writes ? "New version" : "Check a new version",
-            editor.draw(suggested, deniedOnSubject(subject, "Write"), `${compatibility} ${versions.join()}`),
+            editor.draw(suggested, deniedToRegister(subject), `${compatibility} ${versions.join()}`),
           ),
         ];
       }),
