@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
 )
 
@@ -18,14 +19,17 @@ func (o *options) loadFiles() (err error) {
 	if err != nil {
 		return err
 	}
-	o.limitMinISR(o.declared.Defaults)
+	o.limitReplicas(o.declared.Defaults, minISR)
+	for _, team := range o.declared.Teams {
+		o.limitReplicas(o.declared.Defaults, config.TeamKey(team.Name, "min.replicas"))
+	}
 	for i := range o.declared.Topics {
 		topic := &o.declared.Topics[i]
 		if o.topics[topic.Name] > 0 {
 			return fmt.Errorf("WithTopic(%q): the topic is also declared at %s", topic.Name, topic.At)
 		}
 		topic.Factor = min(topic.Factor, o.brokers)
-		o.limitMinISR(topic.Config)
+		o.limitReplicas(topic.Config, minISR)
 	}
 	if _, isSet := o.properties["schema.registry.listen"]; !isSet && o.declared.UsesRegistry() {
 		WithSchemaRegistry()(o)
@@ -33,10 +37,12 @@ func (o *options) loadFiles() (err error) {
 	return nil
 }
 
-func (o *options) limitMinISR(config spec.Config) {
-	const key = "min.insync.replicas"
-	if n, _ := strconv.Atoi(config[key].Value); n > o.brokers {
-		config[key] = spec.Setting{Value: strconv.Itoa(o.brokers), At: config[key].At}
+const minISR = "min.insync.replicas"
+
+// limitReplicas lowers a property that asks for more replicas than the test has brokers.
+func (o *options) limitReplicas(properties spec.Config, key string) {
+	if n, _ := strconv.Atoi(properties[key].Value); n > o.brokers {
+		properties[key] = spec.Setting{Value: strconv.Itoa(o.brokers), At: properties[key].At}
 	}
 }
 

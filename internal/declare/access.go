@@ -35,7 +35,7 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 		}
 	}
 
-	if len(s.ACLs)+len(s.Users) > 0 {
+	if len(s.ACLs)+len(s.Users) > 0 || (policy.Prune && len(s.Teams) > 0) {
 		current.acls, err = c.acls(ctx)
 		if errors.Is(err, kerr.SecurityDisabled) && len(s.ACLs) > 0 {
 			return &spec.Error{At: s.ACLs[0].At, Err: ErrNoAuthorizer}
@@ -103,7 +103,7 @@ func (c Cluster) credentials(ctx context.Context) (map[string]map[string]Login, 
 		err = operation.ResponseError(response.ErrorCode, response.ErrorMessage)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("listing users: %w", err)
+		return nil, fmt.Errorf("listing users: %w", withRight(err, describesCluster))
 	}
 	users := map[string]map[string]Login{}
 	for _, user := range response.Results {
@@ -125,7 +125,7 @@ func (c Cluster) credentials(ctx context.Context) (map[string]map[string]Login, 
 func (c Cluster) acls(ctx context.Context) (map[spec.Binding]bool, error) {
 	found, err := acls.Find(ctx, c.Kafka, acls.All())
 	if err != nil {
-		return nil, fmt.Errorf("listing ACLs: %w", err)
+		return nil, fmt.Errorf("listing ACLs: %w", withRight(err, describesCluster))
 	}
 
 	bindings := map[spec.Binding]bool{}
@@ -157,7 +157,7 @@ func entityParts(e *spec.Entity) map[string]*string {
 func (c Cluster) quotas(ctx context.Context) (map[spec.Entity]map[string]string, error) {
 	found, err := quotas.Find(ctx, c.Kafka, quotas.Filter{})
 	if err != nil {
-		return nil, fmt.Errorf("listing quotas: %w", err)
+		return nil, fmt.Errorf("listing quotas: %w", withRight(err, "DescribeConfigs on the cluster"))
 	}
 
 	limits := map[spec.Entity]map[string]string{}

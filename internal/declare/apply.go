@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/sys/pacing"
 
@@ -67,18 +68,26 @@ func Apply(ctx context.Context, c Cluster, s *spec.Spec, o Options) (*Plan, erro
 }
 
 func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func(Step)) (*Plan, error) {
-	current, err := c.read(ctx, s, o.Policy)
+	plan, current, err := c.prepare(ctx, s, o.Policy, nil)
+
+	// Brokers validate by the limits that they have, so the other steps are checked again under the new ones.
+	if err == nil && plan.setsTeams() && !o.DryRun && !o.CreateOnly {
+		if err := c.run(ctx, plan.Steps[:1], current, nil, done); err != nil {
+			return plan, err
+		}
+		if err := c.awaitTeams(ctx, plan.Steps[0]); err != nil {
+			return plan, err
+		}
+		plan, current, err = c.prepare(ctx, s, o.Policy, plan.teams.before.Teams())
+	}
 	if err != nil {
-		return nil, err
-	}
-	plan, faults := newPlan(s, current, o.Policy)
-	if len(faults) > 0 {
-		return plan, faults
-	}
-	if err := c.validate(ctx, plan.Steps, current); err != nil {
 		return plan, err
 	}
+
 	revoke, err := c.planRevocations(ctx, plan.Steps)
+	if o.DryRun {
+		plan.noteUncheckedLimits()
+	}
 	if err != nil || o.DryRun || len(plan.Steps) == 0 {
 		return plan, err
 	}
@@ -86,6 +95,39 @@ func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func
 		return plan, err
 	}
 	return plan, c.awaitVisible(ctx, s, o.Policy, plan)
+}
+
+// prepare returns a plan, and fails unless its steps pass the checks that can be made in advance.
+func (c Cluster) prepare(ctx context.Context, s *spec.Spec, policy Policy, formerTeams []*config.Team) (*Plan, *state, error) {
+	current, err := c.read(ctx, s, policy)
+	if err != nil {
+		return nil, nil, err
+	}
+	current.formerTeams = formerTeams
+	plan, faults := newPlan(s, current, policy)
+	if len(faults) > 0 {
+		return plan, nil, faults
+	}
+
+	faults, err = c.validate(ctx, plan, current)
+	if err != nil {
+		return plan, nil, err
+	}
+	// A starting broker has every right and no limit, and must not lose its topics to a schema.
+	if policy.CreateOnly {
+		return plan, current, faults.Err()
+	}
+
+	if err := c.checkTeamSupport(ctx, plan); err != nil {
+		return plan, nil, err
+	}
+	obstacles, err := c.checkObstacles(ctx, plan.Steps)
+	if err != nil {
+		return plan, nil, err
+	}
+	faults = slices.Concat(faults, obstacles, c.checkClusterRights(ctx, plan.Steps),
+		c.checkUsable(ctx, s, plan.Steps, current), c.checkReverted(ctx, s, plan.Steps, current))
+	return plan, current, faults.Err()
 }
 
 // awaitVisible waits until a new plan is empty. A broker learns of a change after the controller has
@@ -102,8 +144,11 @@ func (c Cluster) awaitVisible(ctx context.Context, s *spec.Spec, policy Policy, 
 		}
 		if err == nil {
 			remaining, _ := newPlan(s, current, policy)
-			if len(remaining.Steps) == 0 {
+			if len(remaining.Steps) == 0 && policy.CreateOnly {
 				return nil
+			}
+			if len(remaining.Steps) == 0 { // a new version may have come after the one with which the files end
+				return c.checkReverted(ctx, s, nil, current).Err()
 			}
 			err = fmt.Errorf("it still needs the step \"%s\"; is something else changing it?", remaining.Steps[0])
 		}

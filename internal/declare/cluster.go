@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"barnabas/internal/security/acl"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -22,8 +24,13 @@ type Cluster struct {
 	HidesTopics func(context.Context) (bool, error)
 	// SetFactors moves replicas until the topics have these replication factors.
 	SetFactors func(context.Context, map[string]int) error
-	// PlanRevocation rejects a user that brokers log in with. revoke ends the user's connections and tokens.
-	PlanRevocation func(ctx context.Context, user string) (revoke func(context.Context) error, err error)
+	// PlanRevocation returns the function that ends a user's connections and tokens. For a user that
+	// brokers log in with, it rejects a removal of the password, and lets a replacement revoke nothing.
+	PlanRevocation func(ctx context.Context, user string, replaces bool) (revoke func(context.Context) error, err error)
+	// Rights, if set, returns those of this client on the cluster, and whether the brokers have reported all.
+	Rights func(context.Context) (rights acl.Operations, complete bool, err error)
+	// BrokersWithoutTeams returns the live brokers that know no teams.
+	BrokersWithoutTeams func(context.Context) ([]int32, error)
 }
 
 // ErrNoRegistry means that the cluster has no schema registry.

@@ -18,17 +18,17 @@ import (
 )
 
 // Sections are the parts of an export, under their keys in the file.
-var Sections = []string{"cluster", "topics", "groups", "users", "acls", "quotas", "schemas"}
+var Sections = []string{"cluster", "teams", "topics", "groups", "users", "acls", "quotas", "schemas"}
 
 // Export describes sections of a cluster without its secrets. Applying the result changes nothing,
 // and gives an empty cluster the same export.
 // If a section cannot be read it fails, so that a part is never taken for the whole.
 func Export(ctx context.Context, c Cluster, sections []string) (*spec.Spec, error) {
 	exporters := map[string]func(context.Context, *spec.Spec) error{
-		"cluster": c.exportDefaults, "topics": c.exportTopics, "groups": c.exportGroups, "users": c.exportUsers,
+		"cluster": c.exportDefaults, "teams": c.exportTeams, "topics": c.exportTopics, "groups": c.exportGroups, "users": c.exportUsers,
 		"acls": c.exportACLs, "quotas": c.exportQuotas, "schemas": c.exportSchemas,
 	}
-	s := &spec.Spec{}
+	s := &spec.Spec{Defaults: spec.Config{}}
 	for _, section := range Sections {
 		if !slices.Contains(sections, section) {
 			continue
@@ -36,6 +36,10 @@ func Export(ctx context.Context, c Cluster, sections []string) (*spec.Spec, erro
 		if err := exporters[section](ctx, s); err != nil {
 			return nil, fmt.Errorf("exporting %s: %w", section, err)
 		}
+	}
+
+	if ofTeams, _ := splitTeamKeys(s.Defaults); len(ofTeams) > 0 && !slices.Contains(sections, "acls") {
+		s.Notef("the members of the teams are among the acls, which are left out; apply --prune would end their roles")
 	}
 	return s, nil
 }
@@ -52,17 +56,28 @@ func configOf(values map[string]string) spec.Config {
 
 func (c Cluster) exportDefaults(ctx context.Context, s *spec.Spec) error {
 	values, err := c.defaults(ctx)
-	for key, value := range values { // brokers describe these as they were typed
-		values[key] = spec.Normalize(key, value)
-	}
-	s.Defaults = configOf(values)
-	for _, key := range slices.Sorted(maps.Keys(s.Defaults)) {
-		if !config.IsSafeToShow(key, values[key]) {
-			delete(s.Defaults, key)
+	_, others := splitTeamKeys(values)
+	addDefaults(s, others)
+	return err
+}
+
+// exportTeams leaves the members under the ACLs, since brokers do not know why a principal has its rights.
+func (c Cluster) exportTeams(ctx context.Context, s *spec.Spec) error {
+	values, err := c.defaults(ctx)
+	ofTeams, _ := splitTeamKeys(values)
+	addDefaults(s, ofTeams)
+	return err
+}
+
+func addDefaults(s *spec.Spec, values map[string]string) {
+	for _, key := range slices.Sorted(maps.Keys(configOf(values))) {
+		value := spec.Normalize(key, values[key]) // brokers describe these as they were typed
+		if config.IsSafeToShow(key, value) {
+			s.Defaults[key] = spec.Setting{Value: value}
+		} else {
 			s.Notef("the cluster's %s is left out, because it may hold a secret", key)
 		}
 	}
-	return err
 }
 
 func (c Cluster) exportTopics(ctx context.Context, s *spec.Spec) error {

@@ -36,7 +36,7 @@ func (c Cluster) exportSchemas(ctx context.Context, s *spec.Spec) error {
 	}
 	slices.Sort(subjects)
 
-	levels := map[string]string{}
+	levels, policies := map[string]string{}, map[string]string{}
 	for _, subject := range append([]string{""}, subjects...) {
 		level, err := levelOf(ctx, client, subject)
 		if err != nil {
@@ -46,6 +46,9 @@ func (c Cluster) exportSchemas(ctx context.Context, s *spec.Spec) error {
 		isDefault := subject == "" && level == sr.CompatBackward.String()
 		if level != "" && !isDefault {
 			s.Levels = append(s.Levels, spec.Level{Subject: subject, Level: level})
+		}
+		if policies[subject], err = exportSettings(ctx, client, s, subject); err != nil {
+			return err
 		}
 	}
 
@@ -60,11 +63,11 @@ func (c Cluster) exportSchemas(ctx context.Context, s *spec.Spec) error {
 	renumberReferences(s, histories)
 
 	for _, subject := range subjects {
-		level := levels[subject]
-		if !strings.HasPrefix(subject, ":.") { // the registry's level is that of the default context
-			level = cmp.Or(level, levels[""])
+		level, policy := levels[subject], policies[subject]
+		if !strings.HasPrefix(subject, ":.") { // the registry's settings are those of the default context
+			level, policy = cmp.Or(level, levels[""]), cmp.Or(policy, policies[""])
 		}
-		markUnchecked(s, histories[subject].schemas, cmp.Or(level, sr.CompatBackward.String()))
+		markUnchecked(s, histories[subject].schemas, cmp.Or(level, sr.CompatBackward.String()), cmp.Or(schema.Policy(policy), schema.Strict))
 	}
 	return nil
 }
@@ -117,7 +120,7 @@ func renumberReferences(s *spec.Spec, histories map[string]history) {
 
 // markUnchecked finds the versions that a registry would reject today. They were registered under
 // older rules or another level, or after a version that has since been deleted.
-func markUnchecked(s *spec.Spec, versions []*spec.Schema, level string) {
+func markUnchecked(s *spec.Spec, versions []*spec.Schema, level string, policy schema.Policy) {
 	direction, transitive := strings.CutSuffix(level, "_TRANSITIVE")
 	var earlier []*schema.Parsed
 	for _, version := range versions {
@@ -134,7 +137,7 @@ func markUnchecked(s *spec.Spec, versions []*spec.Schema, level string) {
 			s.Notef("a new registry may reject a version of subject %s, which barnabas schemas copy would keep: %v", version.Subject, err)
 			return
 		}
-		version.Unchecked = invalid || slices.ContainsFunc(earlier, func(old *schema.Parsed) bool { return breaks(direction, parsed, old) })
+		version.Unchecked = invalid || slices.ContainsFunc(earlier, func(old *schema.Parsed) bool { return breaks(policy, direction, parsed, old) })
 		if !transitive {
 			earlier = nil
 		}
@@ -142,14 +145,14 @@ func markUnchecked(s *spec.Spec, versions []*spec.Schema, level string) {
 	}
 }
 
-func breaks(direction string, next, old *schema.Parsed) bool {
+func breaks(policy schema.Policy, direction string, next, old *schema.Parsed) bool {
 	switch direction {
 	case "BACKWARD":
-		return len(schema.Incompatibilities(next, old)) > 0
+		return len(policy.Incompatibilities(next, old)) > 0
 	case "FORWARD":
-		return len(schema.Incompatibilities(old, next)) > 0
+		return len(policy.Incompatibilities(old, next)) > 0
 	case "FULL":
-		return breaks("BACKWARD", next, old) || breaks("FORWARD", next, old)
+		return breaks(policy, "BACKWARD", next, old) || breaks(policy, "FORWARD", next, old)
 	}
 	return false
 }

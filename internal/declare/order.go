@@ -11,14 +11,16 @@ import (
 // its parts in any order, or only some of them.
 type phase int
 
-// Replicas are added before min.insync.replicas rises, and removed after it falls. Access comes last,
-// since it may lock this client out.
+// Teams come first, since their limits judge the other steps. Replicas are added before min.insync.replicas rises,
+// and removed after it falls. Access comes last, since it may lock this client out.
 //
 // The old and the new ACLs that deny are all in place while those that allow change. Additions precede
 // removals, so no client loses a right that it is to keep, and no resource is briefly without ACLs,
 // which allow.everyone.if.no.acl.found would open to all.
 const (
-	replicasBeforeDefaults phase = iota
+	teamLimits phase = iota
+	schemasBeforeValidation
+	replicasBeforeDefaults
 	configsBeforeDefaults
 	clusterDefaults
 	newTopics
@@ -41,6 +43,7 @@ const (
 )
 
 var usualPhases = map[Action]phase{
+	SetTeams:       teamLimits,
 	SetDefaults:    clusterDefaults,
 	CreateTopic:    newTopics,
 	TrimReplicas:   newReplicaCounts,
@@ -51,6 +54,8 @@ var usualPhases = map[Action]phase{
 	ConfigureGroup: groupConfigs,
 	SetQuota:       clientQuotas,
 	SetLevel:       schemaChanges,
+	SetPolicy:      schemaChanges,
+	SetMode:        schemaChanges,
 	RegisterSchema: schemaChanges,
 	AddACL:         newGrants,
 	RemoveACL:      oldGrants,
@@ -64,6 +69,7 @@ func (p *planner) orderSteps() {
 	for i, step := range p.Steps {
 		p.Steps[i].phase = phaseOf(step)
 	}
+	p.orderSchemas()
 	p.orderTopicConfigs()
 	p.orderLogins()
 	slices.SortStableFunc(p.Steps, func(a, b Step) int { return cmp.Compare(a.phase, b.phase) })

@@ -40,6 +40,7 @@ func (p *planner) orderLogins() {
 			p.Steps[i].Action = RemoveLogin
 			step.Action = CreateLogin
 			step.phase = newLogins
+			step.revokes = false
 			creations = append(creations, step)
 		}
 	}

@@ -20,6 +20,10 @@ type Policy struct {
 	ResetPasswords      bool
 	AllowRecordLoss     bool
 	AllowMorePartitions bool
+	// KeepAccess leaves the connections and delegation tokens of a user whose password changes.
+	KeepAccess bool
+	// NoteUndeclared names the topics of the declared teams that no file has.
+	NoteUndeclared bool
 	// Caller is the login of this client, which no step may lock out.
 	Caller Caller
 }
@@ -32,6 +36,7 @@ type Action string
 
 // The actions.
 const (
+	SetTeams       Action = "configure teams"
 	SetDefaults    Action = "configure cluster"
 	CreateTopic    Action = "create topic"
 	TrimReplicas   Action = "set replica counts of topic"
@@ -42,6 +47,8 @@ const (
 	ConfigureGroup Action = "configure group"
 	SetQuota       Action = "set quota of"
 	SetLevel       Action = "set compatibility of"
+	SetPolicy      Action = "set compatibility policy of"
+	SetMode        Action = "set mode of"
 	RegisterSchema Action = "register schema in subject"
 	AddACL         Action = "add ACL"
 	RemoveACL      Action = "remove ACL"
@@ -69,9 +76,12 @@ type Step struct {
 	binding   spec.Binding
 	schema    *spec.Schema
 	level     spec.Level
+	setting   spec.RegistrySetting
 	mechanism string
 	password  string
-	revokes   bool // the step removes the last password of a user who is to have none
+	revokes   bool // the step ends the last of a user's former passwords
+	// replacesPassword is set beside revokes if the user gets another password.
+	replacesPassword bool
 }
 
 // Partitions returns how many partitions a topic has before and after a step of [AddPartitions].
@@ -91,6 +101,8 @@ type Plan struct {
 	Steps []Step
 	// Notes name the differences that stay.
 	Notes []string
+
+	teams teamChange
 }
 
 // ErrTooFewBrokers is the cause of a fault that ends when more brokers run.
@@ -107,7 +119,9 @@ type planner struct {
 // newPlan compares a Spec with a state. If there are faults, none of the steps may run.
 func newPlan(s *spec.Spec, current *state, policy Policy) (*Plan, spec.Errors) {
 	p := &planner{policy: policy, state: current}
-	p.planDefaults(s.Defaults)
+	ofTeams, defaults := splitTeamKeys(s.Defaults)
+	p.planTeams(s.Teams, ofTeams)
+	p.planDefaults(defaults)
 	for _, topic := range s.Topics {
 		p.planTopic(topic)
 	}
@@ -118,9 +132,12 @@ func newPlan(s *spec.Spec, current *state, policy Policy) (*Plan, spec.Errors) {
 	users := slices.Concat(s.Users, s.FormerUsers)
 	p.planQuotas(s.Quotas, users)
 	p.planSchemas(s)
-	p.planACLs(s.ACLs, users)
+	p.planACLs(s.ACLs, users, p.formerMembers(s.Teams))
 	for _, user := range users {
 		p.planUser(user)
+	}
+	if policy.NoteUndeclared {
+		p.noteUndeclaredTopics(s)
 	}
 	p.protectCaller()
 	p.orderSteps()

@@ -36,7 +36,8 @@ func (p *planner) planQuota(quota spec.Quota) {
 	p.planProperties(step, "the quota of "+step.Name, quota.Limits, p.state.quotas[quota.Entity])
 }
 
-func (p *planner) planACLs(acls []spec.ACL, users []spec.User) {
+// planACLs also prunes ofRoles, which are the ACLs of the declared teams' roles, from principals that the files do not name.
+func (p *planner) planACLs(acls []spec.ACL, users []spec.User, ofRoles map[spec.Binding]spec.Position) {
 	// named has the principals whose ACLs the files are taken to list in full.
 	named := map[string]spec.Position{}
 	for _, user := range users {
@@ -78,9 +79,12 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User) {
 		return
 	}
 	for _, binding := range sortedBindings(p.state.acls) {
-		at, isNamed := named[binding.Principal]
+		at, isCovered := named[binding.Principal]
+		if !isCovered {
+			at, isCovered = ofRoles[binding]
+		}
 		switch {
-		case !isNamed || declared[binding]:
+		case !isCovered || declared[binding]:
 		case p.policy.Prune:
 			p.Steps = append(p.Steps, Step{Action: RemoveACL, Detail: binding.String(), at: at, binding: binding})
 		default:
@@ -121,7 +125,8 @@ func (p *planner) protectCaller() {
 		case step.Action == RemoveLogin && isOwnLogin:
 			p.rejectLockout(step)
 		case step.Action == ChangePassword && isOwnLogin:
-			p.notef("this command logs in as %s, so its own settings need the new password afterwards", caller.User)
+			p.notef("this command logs in as %s, so its own settings need the new password afterwards; "+
+				`that user's connections and delegation tokens remain until "barnabas users set-password" ends them`, caller.User)
 		}
 	}
 }
@@ -213,6 +218,13 @@ func (p *planner) planPassword(user spec.User, current map[string]Login) {
 	}
 	for _, mechanism := range change {
 		p.addLoginStep(ChangePassword, user, mechanism)
+	}
+
+	// Only a failed login shows that the password is another. A reset may set the same one in every run.
+	// The caller's connections must last for the rest of this one.
+	if len(byLogin[Rejected]) > 0 && !p.policy.KeepAccess && user.Name != p.policy.Caller.User {
+		last := &p.Steps[len(p.Steps)-1]
+		last.revokes, last.replacesPassword = true, true
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 const noChecks = "NONE"
 
 func (p *planner) planSchemas(s *spec.Spec) {
+	first, last := p.planSettings(s.RegistrySettings)
+	p.Steps = append(p.Steps, first...)
 	levels := p.planLevels(s)
 	for _, schema := range s.Schemas {
 		// A version that was added to an existing subject would become its latest, and so undo a change.
@@ -27,8 +29,14 @@ func (p *planner) planSchemas(s *spec.Spec) {
 		resume := levelStep(spec.Level{Subject: schema.Subject, Level: levels[schema.Subject], At: schema.At})
 		p.Steps = append(p.Steps, suspend, step, resume)
 	}
-	if !p.policy.CreateOnly {
-		p.noteLaterVersions(s.Schemas)
+	p.Steps = append(p.Steps, last...)
+
+	if p.policy.CreateOnly {
+		return
+	}
+	for _, reverted := range revertedSchemas(s.Schemas, p.state) {
+		p.notef("the files end with version %d of subject %s, whose latest stays version %d",
+			p.state.versions[reverted], reverted.Subject, p.state.latest[reverted.Subject])
 	}
 }
 
@@ -51,11 +59,7 @@ func (p *planner) planLevels(s *spec.Spec) map[string]string {
 	maps.Copy(levels, p.state.levels)
 	for _, level := range declaredLevels(s) {
 		current := p.state.levels[level.Subject]
-		exists := current != "" || p.state.subjects[level.Subject]
-		if level.Subject == "" {
-			exists = len(p.state.subjects) > 0 // the registry always has a level
-		}
-		if current == level.Level || (p.policy.CreateOnly && exists) {
+		if current == level.Level || (p.policy.CreateOnly && p.state.hasInRegistry(level.Subject, current)) {
 			continue
 		}
 		levels[level.Subject] = level.Level
@@ -69,17 +73,22 @@ func levelStep(level spec.Level) Step {
 	return Step{Action: SetLevel, Name: name, Detail: cmp.Or(level.Level, "inherited"), at: level.At, level: level}
 }
 
-// noteLaterVersions is for a file that went back to an earlier schema, which a registry cannot do.
-func (p *planner) noteLaterVersions(schemas []*spec.Schema) {
-	last := map[string]int{}
+// lastSchemas returns the last version that the files give each subject.
+func lastSchemas(schemas []*spec.Schema) map[string]*spec.Schema {
+	last := map[string]*spec.Schema{}
 	for _, schema := range schemas {
-		last[schema.Subject] = p.state.versions[schema]
+		last[schema.Subject] = schema
 	}
+	return last
+}
+
+// revertedSchemas returns those with which a file went back to an earlier version, which a registry cannot do.
+func revertedSchemas(schemas []*spec.Schema, current *state) (reverted []*spec.Schema) {
+	last := lastSchemas(schemas)
 	for _, subject := range slices.Sorted(maps.Keys(last)) {
-		version := last[subject]
-		if version > 0 && version < p.state.latest[subject] {
-			p.notef("the files end with version %d of subject %s, whose latest stays version %d",
-				version, subject, p.state.latest[subject])
+		if version := current.versions[last[subject]]; version > 0 && version < current.latest[subject] {
+			reverted = append(reverted, last[subject])
 		}
 	}
+	return reverted
 }

@@ -94,6 +94,7 @@ func (p *planner) planFactor(topic spec.Topic, current *topicState) {
 
 	if topic.Factor < current.most {
 		step.Action = RemoveReplicas
+		p.checkLeastReplicas(topic)
 		p.needsRecordLoss(topic.At, "topic "+topic.Name, step.Detail+" deletes copies of records")
 		least := current.effective[minISR]
 		if declared, found := topic.Config[minISR]; found {

@@ -22,7 +22,7 @@ import (
 func (c Cluster) read(ctx context.Context, s *spec.Spec, policy Policy) (*state, error) {
 	current := &state{}
 	readers := []func(context.Context, *spec.Spec, Policy, *state) error{
-		c.readTopics, c.readAbsence, c.readDefaults, c.readGroups, c.readAccess, c.readRegistry,
+		c.readTopics, c.readAbsence, c.readDefaults, c.readTeams, c.readGroups, c.readAccess, c.readRegistry,
 	}
 	for _, read := range readers {
 		if err := read(ctx, s, policy, current); err != nil {
@@ -93,7 +93,7 @@ func (c Cluster) readMoves(ctx context.Context, topics []spec.Topic, names []str
 func (c Cluster) readRestorePaused(ctx context.Context, current *state) (err error) {
 	current.restorePaused, err = c.RestorePaused(ctx)
 	if err != nil {
-		return fmt.Errorf("asking whether a restore has paused retention: %w", err)
+		return fmt.Errorf("asking whether a restore has paused retention: %w", withRight(err, describesCluster))
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (c Cluster) metadata(ctx context.Context, names []string) (*kmsg.MetadataRe
 	})
 	for _, t := range response.Topics {
 		if err := operation.ResponseError(t.ErrorCode, nil); err != nil {
-			return nil, fmt.Errorf("describing topic %s: %w", *t.Topic, err)
+			return nil, fmt.Errorf("describing topic %s: %w", *t.Topic, withRight(err, "Describe on the topic"))
 		}
 	}
 	return response, nil
@@ -173,7 +173,7 @@ func (c Cluster) topicsAfterMoves(ctx context.Context, names []string) (map[stri
 func (c Cluster) addMoveTargets(ctx context.Context, targets map[partition]int) error {
 	moving, err := topics.ListReassignments(ctx, c.Kafka, topics.ReassignmentQuery{})
 	if err != nil {
-		return fmt.Errorf("listing reassignments: %w", err)
+		return fmt.Errorf("listing reassignments: %w", withRight(err, describesCluster))
 	}
 
 	for _, move := range moving {
@@ -203,16 +203,19 @@ func (c Cluster) readTopicConfigs(ctx context.Context, topics map[string]*topicS
 }
 
 func (c Cluster) readDefaults(ctx context.Context, s *spec.Spec, policy Policy, current *state) error {
-	if len(s.Defaults) == 0 {
+	if len(s.Defaults)+len(s.Teams) == 0 {
 		return nil
 	}
 	metadata, err := c.metadata(ctx, nil)
 	if err != nil {
 		return err
 	}
-	current.hasTopics = slices.ContainsFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool {
-		return !t.IsInternal && !spec.IsInternal(*t.Topic)
-	})
+	for _, t := range metadata.Topics {
+		if !t.IsInternal && !spec.IsInternal(*t.Topic) {
+			current.topicNames = append(current.topicNames, *t.Topic)
+		}
+	}
+	current.hasTopics = len(current.topicNames) > 0
 	if !current.hasTopics && !policy.CreateOnly {
 		// A default also deletes the records of hidden topics, so doubt counts as having some.
 		hidden, err := c.HidesTopics(ctx)
@@ -227,6 +230,23 @@ func (c Cluster) readDefaults(ctx context.Context, s *spec.Spec, policy Policy, 
 	current.foreign = map[string]bool{}
 	for _, entry := range described[current.anyBroker] {
 		current.foreign[entry.Name] = !entry.IsSensitive
+	}
+	return err
+}
+
+// readTeams follows readDefaults, and reads them for files that have none but lower a replication factor.
+// A principal that may not read them learns of a team's limit from the step itself.
+func (c Cluster) readTeams(ctx context.Context, s *spec.Spec, policy Policy, current *state) (err error) {
+	lowersFactor := func(topic spec.Topic) bool {
+		existing := current.topics[topic.Name]
+		return existing != nil && topic.Factor > 0 && topic.Factor < existing.most
+	}
+	if current.defaults != nil || !policy.AllowRecordLoss || !slices.ContainsFunc(s.Topics, lowersFactor) {
+		return nil
+	}
+
+	if current.defaults, err = c.defaults(ctx); isDenied(err) {
+		return nil
 	}
 	return err
 }
@@ -256,6 +276,11 @@ func (c Cluster) groups(ctx context.Context, names []string) (map[string]map[str
 
 type configEntry = kmsg.DescribeConfigsResponseResourceConfig
 
+// configOwners has the resource whose ACLs apply to each kind of config.
+var configOwners = map[kmsg.ConfigResourceType]string{
+	kmsg.ConfigResourceTypeTopic: "topic", kmsg.ConfigResourceTypeGroupConfig: "group", kmsg.ConfigResourceTypeBroker: "cluster",
+}
+
 func (c Cluster) describe(ctx context.Context, kind kmsg.ConfigResourceType, names []string) (map[string][]configEntry, error) {
 	var resources []configs.Resource
 	for _, name := range names {
@@ -265,7 +290,7 @@ func (c Cluster) describe(ctx context.Context, kind kmsg.ConfigResourceType, nam
 	described := map[string][]configEntry{}
 	for i, d := range configs.DescribeMany(ctx, c.Kafka, resources, configs.Query{}) {
 		if d.Err != nil {
-			return nil, fmt.Errorf("describing the config of %q: %w", names[i], d.Err)
+			return nil, fmt.Errorf("describing the config of %q: %w", names[i], withRight(d.Err, "DescribeConfigs on the "+configOwners[kind]))
 		}
 		described[names[i]] = d.Configs
 	}

@@ -58,6 +58,19 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 		}
 	}
 
+	current.settings = map[settingName]string{}
+	for _, setting := range s.RegistrySettings {
+		name := settingName{setting.Subject, setting.Key}
+		stored, err := readSettings(ctx, client, name)
+		if err != nil {
+			return err
+		}
+		current.settings[name] = stored.text(setting.Key)
+	}
+	return readVersions(ctx, client, s, current)
+}
+
+func readVersions(ctx context.Context, client *sr.Client, s *spec.Spec, current *state) (err error) {
 	current.versions = map[*spec.Schema]int{}
 	current.latest = map[string]int{}
 	r := registry{client, current.versions}
@@ -75,9 +88,7 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 				return &spec.Error{At: declared.At, Err: fmt.Errorf("subject %s: %w", declared.Subject, err)}
 			}
 			stored[declared.Subject] = existing
-			for _, version := range existing {
-				current.latest[declared.Subject] = max(current.latest[declared.Subject], version.Version)
-			}
+			current.latest[declared.Subject] = latestOf(existing)
 		}
 
 		if err := r.lookUp(ctx, declared, existing); err != nil {
@@ -85,6 +96,18 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 		}
 	}
 	return nil
+}
+
+// latestOf skips the last versions that repeat their predecessor with other metadata, which a file cannot declare.
+func latestOf(versions []sr.SubjectSchema) (latest int) {
+	slices.SortFunc(versions, func(a, b sr.SubjectSchema) int { return cmp.Compare(a.Version, b.Version) })
+	for i, v := range versions {
+		repeats := i > 0 && v.Schema.Schema == versions[i-1].Schema.Schema && slices.Equal(v.References, versions[i-1].References)
+		if !repeats {
+			latest = v.Version
+		}
+	}
+	return latest
 }
 
 // levelOf returns "" for a subject that has no level of its own.
@@ -187,8 +210,8 @@ func (c Cluster) checkSchemas(ctx context.Context, steps []Step, current *state)
 	newLevel := map[string]bool{}
 	newVersion := map[string]bool{}
 	for _, step := range steps {
-		if step.Action == SetLevel {
-			newLevel[step.level.Subject] = true
+		if subject, _ := step.subject(); step.Action == SetLevel || step.Action == SetPolicy {
+			newLevel[subject] = true
 		}
 		if step.Action != RegisterSchema {
 			continue
@@ -251,9 +274,12 @@ func (c Cluster) changeRegistry(ctx context.Context, steps []Step, current *stat
 	r := registry{client, current.versions}
 	errs := slices.Repeat([]error{errSkipped}, len(steps))
 	for i, step := range steps {
-		if step.Action == SetLevel {
+		switch step.Action {
+		case SetLevel:
 			errs[i] = r.setLevel(ctx, step.level)
-		} else {
+		case SetPolicy, SetMode:
+			errs[i] = r.set(ctx, step.setting)
+		default:
 			errs[i] = r.register(ctx, step.schema)
 		}
 		if errs[i] != nil {

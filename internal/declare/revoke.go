@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// revocations end the access of the users who lose their last password, by name.
+// revocations end the access of the users whose password is replaced or removed, by name.
 type revocations map[string]func(context.Context) error
 
 func (c Cluster) planRevocations(ctx context.Context, steps []Step) (revocations, error) {
@@ -19,9 +19,9 @@ func (c Cluster) planRevocations(ctx context.Context, steps []Step) (revocations
 		if !step.revokes {
 			continue
 		}
-		revoke, err := c.PlanRevocation(ctx, step.Name)
+		revoke, err := c.PlanRevocation(ctx, step.Name, step.replacesPassword)
 		if err != nil {
-			return nil, &spec.Error{At: step.at, Err: fmt.Errorf("cannot remove the password of user %s: %w", step.Name, err)}
+			return nil, &spec.Error{At: step.at, Err: fmt.Errorf("cannot end the password of user %s: %w", step.Name, err)}
 		}
 		planned[step.Name] = revoke
 	}
@@ -29,7 +29,7 @@ func (c Cluster) planRevocations(ctx context.Context, steps []Step) (revocations
 }
 
 // runAfter takes a batch of steps with their results. It goes on after a failure, because the next
-// run finds no password to remove, and so revokes nothing.
+// run finds no password to end, and so revokes nothing.
 func (r revocations) runAfter(ctx context.Context, steps []Step, results []error) error {
 	var errs []error
 	for i, step := range steps {

@@ -11,10 +11,14 @@ type state struct {
 	anyBroker string // an id, if there are brokers
 	absent    absence
 	hasTopics bool
+	// topicNames has all that the principal may describe, if the files have defaults or teams.
+	topicNames []string
 	// restorePaused is whether a restore has paused the retention of any topic.
 	restorePaused bool
 
 	defaults map[string]string
+	// formerTeams are those that this run has replaced. The ACLs of their prefixes may remain.
+	formerTeams []*config.Team
 	// foreign has the properties that these brokers know, if the files have one that Barnabas does not.
 	foreign map[string]bool
 	topics  map[string]*topicState
@@ -32,8 +36,17 @@ type state struct {
 
 	subjects map[string]bool
 	levels   map[string]string // by subject; "" is the registry
+	settings map[settingName]string
 	versions map[*spec.Schema]int
 	latest   map[string]int // version, by subject
+}
+
+// hasInRegistry reports whether a subject, or the registry for "", is in use. own is the value of one of its settings.
+func (s *state) hasInRegistry(subject, own string) bool {
+	if subject == "" {
+		return len(s.subjects) > 0 // the registry always has settings
+	}
+	return own != "" || s.subjects[subject]
 }
 
 type topicState struct {

@@ -13,7 +13,9 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/wire"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -24,15 +26,13 @@ var (
 
 // batches splits steps into those of one request.
 func batches(steps []Step) iter.Seq[[]Step] {
-	// Kafka's controller rejects a request that creates more than 10,000 partitions.
-	const mostPartitions = 5000
 	return func(yield func([]Step) bool) {
 		for len(steps) > 0 {
 			n := 1
-			partitions := steps[0].topic.Partitions
+			size := steps[0].size()
 			for n < min(len(steps), batchSize) && maySendTogether(steps[0], steps[n]) {
-				partitions += steps[n].topic.Partitions
-				if partitions > mostPartitions {
+				size += steps[n].size()
+				if size > wire.MaxPartitionsPerRequest {
 					break
 				}
 				n++
@@ -45,19 +45,30 @@ func batches(steps []Step) iter.Seq[[]Step] {
 	}
 }
 
+// size is what a step counts against wire.MaxPartitionsPerRequest, as far as the files say.
+func (s Step) size() int {
+	switch s.Action {
+	case CreateTopic:
+		return 1 + s.topic.Partitions + len(s.set)
+	case AddPartitions:
+		return s.topic.Partitions - s.had
+	}
+	return 0
+}
+
 func maySendTogether(a, b Step) bool { return a.Action == b.Action && a.phase == b.phase }
 
 // validate has the brokers check the steps, since only they know which configs they take.
-func (c Cluster) validate(ctx context.Context, steps []Step, current *state) error {
-	var faults spec.Errors
-	for batch := range batches(beforeValidationIsOn(withNewDefaults(steps))) {
+func (c Cluster) validate(ctx context.Context, plan *Plan, current *state) (faults spec.Errors, _ error) {
+	for batch := range batches(beforeValidationIsOn(withNewDefaults(plan.Steps))) {
 		errs, err := c.alter(ctx, batch, true)
 		if err != nil {
-			return err
+			return nil, withRight(err, stepRights[batch[0].Action])
 		}
+		plan.deferLimits(batch, errs)
 		faults = append(faults, faultsOf(batch, errs)...)
 	}
-	return append(faults, c.checkSchemas(ctx, steps, current)...).Err()
+	return append(faults, c.checkSchemas(ctx, plan.Steps, current)...), nil
 }
 
 // withNewDefaults returns steps in which new topics have the cleanup settings that they will inherit
@@ -92,7 +103,7 @@ func (c Cluster) run(ctx context.Context, steps []Step, current *state, revoke r
 			err = operation.ErrNoResult
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", batch[0], err)
+			return fmt.Errorf("%s: %w", batch[0], withRight(err, stepRights[batch[0].Action]))
 		}
 		for i, step := range batch {
 			if errs[i] == nil {
@@ -115,10 +126,10 @@ func faultsOf(steps []Step, errs []error) (faults spec.Errors) {
 			continue
 		}
 		step := steps[i]
-		if step.Name != "" {
+		if step.Name != "" || step.Action == SetTeams {
 			step.Detail = ""
 		}
-		faults.Addf(step.set.Locate(err.Error(), step.at), "cannot %s: %w", step, err)
+		faults.Addf(step.set.Locate(err.Error(), step.at), "cannot %s: %w", step, withRight(err, stepRights[step.Action]))
 	}
 	return faults
 }
@@ -134,7 +145,7 @@ func (c Cluster) runBatch(ctx context.Context, steps []Step, current *state) ([]
 		return make([]error, len(steps)), c.SetFactors(ctx, factors)
 	case TrimReplicas:
 		return c.trimReplicas(ctx, steps), nil
-	case SetLevel, RegisterSchema:
+	case SetLevel, SetPolicy, SetMode, RegisterSchema:
 		return c.changeRegistry(ctx, steps, current)
 	case AddACL:
 		return c.addACLs(ctx, steps)
@@ -150,10 +161,10 @@ func (c Cluster) runBatch(ctx context.Context, steps []Step, current *state) ([]
 func (c Cluster) alter(ctx context.Context, steps []Step, validateOnly bool) ([]error, error) {
 	switch steps[0].Action {
 	case CreateTopic:
-		return c.createTopics(ctx, steps, validateOnly)
+		return c.createInHalves(ctx, steps, validateOnly)
 	case AddPartitions:
 		return c.addPartitions(ctx, steps, validateOnly)
-	case SetDefaults:
+	case SetTeams, SetDefaults:
 		return c.configure(ctx, kmsg.ConfigResourceTypeBroker, steps, validateOnly)
 	case ConfigureTopic:
 		return c.configure(ctx, kmsg.ConfigResourceTypeTopic, steps, validateOnly)
@@ -175,6 +186,27 @@ func inOrder(steps []Step, results map[string]error) (errs []error) {
 		errs = append(errs, err)
 	}
 	return errs
+}
+
+// createInHalves divides a request that the brokers reject as a whole. It may have too many partitions,
+// because the files need not say how many a topic gets.
+func (c Cluster) createInHalves(ctx context.Context, steps []Step, validateOnly bool) ([]error, error) {
+	errs, err := c.createTopics(ctx, steps, validateOnly)
+	hasOtherResult := slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, kerr.PolicyViolation) })
+	hasUnknownSize := slices.ContainsFunc(steps, func(step Step) bool { return step.topic.Partitions == 0 })
+	if err != nil || hasOtherResult || !hasUnknownSize || len(steps) == 1 {
+		return errs, err
+	}
+
+	errs = nil
+	for half := range slices.Chunk(steps, (len(steps)+1)/2) {
+		results, err := c.createInHalves(ctx, half, validateOnly)
+		if err != nil {
+			return nil, err
+		}
+		errs = append(errs, results...)
+	}
+	return errs, nil
 }
 
 func (c Cluster) createTopics(ctx context.Context, steps []Step, validateOnly bool) ([]error, error) {

@@ -51,10 +51,8 @@ func (l *loader) readACL(o *object, principal string) {
 	} else {
 		o.allow(append(keys, "principal")...)
 		principal = o.required("principal")
-		if kind, name, _ := strings.Cut(principal, ":"); principal != "" && (kind == "" || name == "") {
-			o.failf("principal", "invalid principal %q; expected the form User:NAME or Group:NAME", principal)
-		} else if mistake := acl.PrincipalMistake(principal); principal != "" && mistake != "" {
-			l.notef(o.position("principal"), "%s", mistake)
+		if principal != "" {
+			l.checkPrincipal(o, "principal", principal)
 		}
 	}
 
@@ -76,9 +74,24 @@ func (l *loader) readACL(o *object, principal string) {
 	}
 	for _, name := range names {
 		binding.Operation = constant(o, "operations", name, operations())
+		l.addACLs(o.at, binding)
+	}
+}
+
+func (l *loader) checkPrincipal(o *object, key, principal string) {
+	if kind, name, _ := strings.Cut(principal, ":"); kind == "" || name == "" {
+		o.failf(key, "invalid principal %q; expected the form User:NAME or Group:NAME", principal)
+	} else if mistake := acl.PrincipalMistake(principal); mistake != "" {
+		l.notef(o.position(key), "%s", mistake)
+	}
+}
+
+// addACLs skips those that are declared already.
+func (l *loader) addACLs(at Position, bindings ...Binding) {
+	for _, binding := range bindings {
 		if !l.bindings[binding] {
 			l.bindings[binding] = true
-			l.spec.ACLs = append(l.spec.ACLs, ACL{binding, o.at})
+			l.spec.ACLs = append(l.spec.ACLs, ACL{binding, at})
 		}
 	}
 }

@@ -23,14 +23,46 @@ func (l *loader) readLevel(o *object, subject string) {
 	}
 }
 
+func (l *loader) readRegistrySettings(o *object, subject string) {
+	add := func(key string, choices ...string) {
+		setting := RegistrySetting{Subject: subject, Key: key, Value: o.choice(key, choices...), At: o.position(key)}
+		same := func(other RegistrySetting) bool {
+			other.At = setting.At
+			return other == setting
+		}
+		if setting.Value == "" || slices.ContainsFunc(l.spec.RegistrySettings, same) {
+			return
+		}
+		if l.once("the "+key+" of "+cmp.Or(subject, "the registry"), setting.At) {
+			l.spec.RegistrySettings = append(l.spec.RegistrySettings, setting)
+		}
+	}
+
+	add(PolicyKey, string(schema.Strict), string(schema.Lenient))
+	add(ModeKey, "READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT")
+}
+
+// checkPolicies rejects a policy that an unchecked version would remove: a subject can return to an
+// inherited level only by losing its whole config.
+func (l *loader) checkPolicies() {
+	for _, setting := range l.spec.RegistrySettings {
+		hasUnchecked := slices.ContainsFunc(l.spec.Schemas, func(s *Schema) bool { return s.Subject == setting.Subject && s.Unchecked })
+		hasLevel := slices.ContainsFunc(l.spec.Levels, func(level Level) bool { return level.Subject == setting.Subject })
+		if setting.Key == PolicyKey && hasUnchecked && !hasLevel {
+			l.errs.Addf(setting.At, "subject %s has a %s and an unchecked version, so it also needs a compatibility", setting.Subject, PolicyKey)
+		}
+	}
+}
+
 func (l *loader) readSchema(o *object) {
-	o.allow("subject", "file", "schema", "type", "references", "compatibility", "unchecked")
+	o.allow("subject", "file", "schema", "type", "references", "compatibility", PolicyKey, ModeKey, "unchecked")
 	s := &Schema{Subject: o.required("subject"), At: o.at}
 	if s.Subject == "" {
 		return
 	}
 
 	l.readLevel(o, s.Subject)
+	l.readRegistrySettings(o, s.Subject)
 	for _, reference := range o.objects("references", "a reference") {
 		reference.allow("name", "subject", "version")
 		s.References = append(s.References, Reference{
@@ -42,7 +74,7 @@ func (l *loader) readSchema(o *object) {
 
 	s.Format = schema.Format(o.choice("type", "AVRO", "PROTOBUF", "JSON"))
 	s.Unchecked = o.choice("unchecked", "true", "false") == "true"
-	onlyLevel := o.has("compatibility") && !o.has("type") && !o.has("references")
+	onlySettings := (o.has("compatibility") || o.has(PolicyKey) || o.has(ModeKey)) && !o.has("type") && !o.has("references")
 	switch {
 	case o.has("file") && o.has("schema"):
 		o.failf("schema", "give only one of file and schema")
@@ -52,7 +84,7 @@ func (l *loader) readSchema(o *object) {
 		s.Format = cmp.Or(s.Format, schema.Avro)
 		s.Text = o.text("schema")
 		l.spec.Schemas = append(l.spec.Schemas, s)
-	case !onlyLevel && !o.invalid:
+	case !onlySettings && !o.invalid:
 		o.failf("file", "a schema needs the key file or schema")
 	}
 }
@@ -106,7 +138,7 @@ func (l *loader) addWithImports(s *Schema, source schema.Source, listed []Refere
 			s.References = append(s.References, listed[i])
 			continue
 		}
-		imported := &Schema{Subject: contextOf(s.Subject) + r.Subject, Format: s.Format, At: s.At}
+		imported := &Schema{Subject: ContextOf(s.Subject) + r.Subject, Format: s.Format, At: s.At}
 		imported = l.addWithImports(imported, r.Source, listed)
 		s.References = append(s.References, Reference{Name: r.Name, Subject: r.Subject, Declared: imported, Found: true, Alias: r.Alias})
 	}
@@ -114,8 +146,8 @@ func (l *loader) addWithImports(s *Schema, source schema.Source, listed []Refere
 	return s
 }
 
-// contextOf returns the prefix :.NAME: of a subject, or "" in the default context.
-func contextOf(subject string) string {
+// ContextOf returns the prefix :.NAME: of a subject, or "" in the default context.
+func ContextOf(subject string) string {
 	if !strings.HasPrefix(subject, ":.") {
 		return ""
 	}
@@ -125,10 +157,10 @@ func contextOf(subject string) string {
 
 // SubjectOf returns the full name of the subject that a reference of the schema names.
 func (s *Schema) SubjectOf(r Reference) string {
-	if contextOf(r.Subject) != "" {
+	if ContextOf(r.Subject) != "" {
 		return r.Subject
 	}
-	return contextOf(s.Subject) + r.Subject
+	return ContextOf(s.Subject) + r.Subject
 }
 
 // schemaOrder sorts schemas so that each follows the earlier ones of its subject and those that it refers to.
@@ -212,12 +244,15 @@ func (s *Schema) source(known map[*Schema]schema.Source) (schema.Source, bool) {
 }
 
 // UsesRegistry reports whether the files declare anything of a schema registry.
-func (s *Spec) UsesRegistry() bool { return len(s.Schemas)+len(s.Levels) > 0 }
+func (s *Spec) UsesRegistry() bool { return len(s.Schemas)+len(s.Levels)+len(s.RegistrySettings) > 0 }
 
 // FirstUseOfRegistry returns where a Spec that UsesRegistry does so.
 func (s *Spec) FirstUseOfRegistry() Position {
 	if len(s.Schemas) > 0 {
 		return s.Schemas[0].At
 	}
-	return s.Levels[0].At
+	if len(s.Levels) > 0 {
+		return s.Levels[0].At
+	}
+	return s.RegistrySettings[0].At
 }

@@ -14,12 +14,15 @@ import (
 type Spec struct {
 	// Defaults are the cluster-wide dynamic properties of the brokers.
 	Defaults Config
+	Teams    []Team
 	Topics   []Topic
 	Groups   []Group
 	Users    []User
 	ACLs     []ACL
 	Quotas   []Quota
 	Levels   []Level
+	// RegistrySettings are those beside the Levels.
+	RegistrySettings []RegistrySetting
 	// FormerUsers are the principals that KafkaUsers had under another authentication, if they ever did.
 	// They are to have no credential, ACL or quota.
 	FormerUsers []User
@@ -185,6 +188,19 @@ type Level struct {
 	Subject string
 	Level   string
 	At      Position
+}
+
+// The keys of a RegistrySetting, in files and in a registry's API.
+const (
+	PolicyKey = "compatibilityPolicy"
+	ModeKey   = "mode"
+)
+
+// RegistrySetting is the compatibility policy or the mode of a subject, or with no subject that of the registry.
+type RegistrySetting struct {
+	Subject    string
+	Key, Value string
+	At         Position
 }
 
 // Schema is a version that a subject must have.

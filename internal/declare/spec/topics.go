@@ -73,12 +73,17 @@ func (l *loader) readGroup(o *object) {
 }
 
 func (l *loader) readCluster(o *object) {
-	o.allow("config", "compatibility")
+	o.allow("config", "compatibility", PolicyKey, ModeKey)
 	defaults := o.config()
 	for _, key := range slices.Sorted(maps.Keys(defaults)) {
-		if l.once("the cluster's "+key, defaults[key].At) {
-			l.spec.Defaults[key] = defaults[key]
-		}
+		l.addDefault(key, defaults[key])
 	}
 	l.readLevel(o, "")
+	l.readRegistrySettings(o, "")
+}
+
+func (l *loader) addDefault(key string, setting Setting) {
+	if l.once("the cluster's "+key, setting.At) {
+		l.spec.Defaults[key] = setting
+	}
 }

@@ -25,6 +25,10 @@ var definitions = sync.OnceValue(func() map[string]*config.Definition {
 	return byName
 })
 
+func definitionOf(key string) *config.Definition {
+	return cmp.Or(definitions()[key], config.TeamDefinition(key))
+}
+
 var decimal = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^[-+]?(\d[\d_]{0,40}(\.\d{0,40})?|\.\d{1,40})([eE][-+]?\d{1,3})?$`)
 })
@@ -53,13 +57,13 @@ func plainNumber(text string) string {
 }
 
 func isText(key string) bool {
-	d := definitions()[key]
+	d := definitionOf(key)
 	return d != nil && d.Type == config.TypeString
 }
 
 // isDouble reports whether brokers round the value of a property or a quota's limit to a double.
 func isDouble(key string) bool {
-	if d := definitions()[key]; d != nil {
+	if d := definitionOf(key); d != nil {
 		return d.Type == config.TypeDouble
 	}
 	return slices.Contains(slices.Collect(maps.Values(quotaNames)), key)
@@ -111,7 +115,7 @@ func canonical(key, value string) string {
 func IsThrottle(key string) bool { return strings.Contains(key, ".replication.throttled.") }
 
 func isSecret(key string) bool {
-	d := definitions()[key]
+	d := definitionOf(key)
 	return (d != nil && d.Sensitive()) || strings.HasSuffix(key, ".password") || strings.HasSuffix(key, ".jaas.config")
 }
 
@@ -130,7 +134,7 @@ func (o *object) config() Config {
 		}
 
 		// The definitions lack the broker's keys that begin with a listener.
-		definition := cmp.Or(definitions()[key], units.FindDefinition("brokers", key))
+		definition := cmp.Or(definitionOf(key), units.FindDefinition("brokers", key))
 		value, ok := properties.withoutUnit(key, definition, Normalize(key, strings.Join(properties.texts(key), ",")))
 		if !ok {
 			continue

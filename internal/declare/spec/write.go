@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 
+	"barnabas/internal/config"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
 )
@@ -15,6 +17,7 @@ import (
 // document is a file as Write and its JSON form have it.
 type document struct {
 	Cluster *clusterEntry    `yaml:"cluster,omitempty" json:"cluster,omitempty"`
+	Teams   []teamEntry      `yaml:"teams,omitempty" json:"teams,omitempty"`
 	Topics  []topicEntry     `yaml:"topics" json:"topics"`
 	Groups  []topicEntry     `yaml:"groups,omitempty" json:"groups,omitempty"`
 	Users   []userEntry      `yaml:"users,omitempty" json:"users,omitempty"`
@@ -25,7 +28,21 @@ type document struct {
 
 type clusterEntry struct {
 	Config        map[string]any `yaml:"config,omitempty" json:"config,omitempty"`
-	Compatibility string         `yaml:"compatibility,omitempty" json:"compatibility,omitempty"`
+	registryEntry `yaml:",inline"`
+}
+
+// registryEntry has the settings of a subject or of the registry.
+type registryEntry struct {
+	Compatibility string `yaml:"compatibility,omitempty" json:"compatibility,omitempty"`
+	Policy        string `yaml:"compatibilityPolicy,omitempty" json:"compatibilityPolicy,omitempty"`
+	Mode          string `yaml:"mode,omitempty" json:"mode,omitempty"`
+}
+
+type teamEntry struct {
+	Name     string         `yaml:"name" json:"name"`
+	Prefixes []string       `yaml:"prefixes,omitempty,flow" json:"prefixes,omitempty"`
+	Contact  string         `yaml:"contact,omitempty" json:"contact,omitempty"`
+	Limits   map[string]any `yaml:"limits,omitempty" json:"limits,omitempty"`
 }
 
 type topicEntry struct {
@@ -56,8 +73,8 @@ type resourceEntry struct {
 }
 
 type schemaEntry struct {
-	Subject       freeText         `yaml:"subject" json:"subject"`
-	Compatibility string           `yaml:"compatibility,omitempty" json:"compatibility,omitempty"`
+	Subject       freeText `yaml:"subject" json:"subject"`
+	registryEntry `yaml:",inline"`
 	Type          string           `yaml:"type,omitempty" json:"type,omitempty"`
 	Unchecked     bool             `yaml:"unchecked,omitempty" json:"unchecked,omitempty"`
 	References    []referenceEntry `yaml:"references,omitempty" json:"references,omitempty"`
@@ -94,14 +111,13 @@ func Write(w io.Writer, s *Spec) error {
 
 // Document returns what Write prints, for a JSON encoder. Load reads that form too.
 func Document(s *Spec) any {
-	d := document{Topics: []topicEntry{}, ACLs: aclEntries(s.ACLs), Schemas: schemaEntries(s)}
-	cluster := clusterEntry{Config: configEntries(s.Defaults)}
-	for _, level := range s.Levels {
-		if level.Subject == "" {
-			cluster.Compatibility = level.Level
-		}
-	}
-	if len(cluster.Config) > 0 || cluster.Compatibility != "" {
+	settings := registryEntries(s)
+	teams, defaults := teamEntries(s.Defaults)
+	cluster := clusterEntry{Config: configEntries(defaults), registryEntry: settings[""]}
+	delete(settings, "")
+
+	d := document{Teams: teams, Topics: []topicEntry{}, ACLs: aclEntries(s.ACLs), Schemas: schemaEntries(s.Schemas, settings)}
+	if len(cluster.Config) > 0 || cluster.registryEntry != (registryEntry{}) {
 		d.Cluster = &cluster
 	}
 	for _, t := range s.Topics {
@@ -142,6 +158,31 @@ func configEntries(c Config) map[string]any {
 		entries[key] = typed(setting.Value)
 	}
 	return entries
+}
+
+// teamEntries returns the teams among a cluster's defaults, and the other defaults.
+func teamEntries(defaults Config) (entries []teamEntry, others Config) {
+	others = Config{}
+	for _, key := range slices.Sorted(maps.Keys(defaults)) {
+		name, property := config.SplitTeamKey(key)
+		if name == "" {
+			others[key] = defaults[key]
+			continue
+		}
+		if len(entries) == 0 || entries[len(entries)-1].Name != name {
+			entries = append(entries, teamEntry{Name: name, Limits: map[string]any{}})
+		}
+
+		switch entry, value := &entries[len(entries)-1], defaults[key].Value; property {
+		case "prefixes":
+			entry.Prefixes = strings.Fields(strings.ReplaceAll(value, ",", " "))
+		case "contact":
+			entry.Contact = value
+		default:
+			entry.Limits[property] = typed(value)
+		}
+	}
+	return entries, others
 }
 
 func quotaEntry(q Quota) map[string]any {
@@ -185,30 +226,43 @@ func ruleEntry(b Binding) aclEntry {
 	return entry
 }
 
-// schemaEntries puts a subject's level on its first version.
-func schemaEntries(s *Spec) (entries []schemaEntry) {
-	levels := map[string]string{}
+// registryEntries returns the settings by subject. Those of the registry are under "".
+func registryEntries(s *Spec) map[string]registryEntry {
+	entries := map[string]registryEntry{}
 	for _, level := range s.Levels {
-		if level.Subject != "" {
-			levels[level.Subject] = level.Level
-		}
+		entries[level.Subject] = registryEntry{Compatibility: level.Level}
 	}
-	for _, version := range s.Schemas {
+
+	for _, setting := range s.RegistrySettings {
+		entry := entries[setting.Subject]
+		if setting.Key == PolicyKey {
+			entry.Policy = setting.Value
+		} else {
+			entry.Mode = setting.Value
+		}
+		entries[setting.Subject] = entry
+	}
+	return entries
+}
+
+// schemaEntries puts a subject's settings on its first version, and takes them out of settings.
+func schemaEntries(versions []*Schema, settings map[string]registryEntry) (entries []schemaEntry) {
+	for _, version := range versions {
 		entry := schemaEntry{
 			Subject:       freeText(version.Subject),
-			Compatibility: levels[version.Subject],
+			registryEntry: settings[version.Subject],
 			Type:          string(version.Format),
 			Unchecked:     version.Unchecked,
 			Schema:        freeText(version.Text),
 		}
-		delete(levels, version.Subject)
+		delete(settings, version.Subject)
 		for _, r := range version.References {
 			entry.References = append(entry.References, referenceEntry{r.Name, r.Subject, r.Version})
 		}
 		entries = append(entries, entry)
 	}
-	for _, subject := range slices.Sorted(maps.Keys(levels)) {
-		entries = append(entries, schemaEntry{Subject: freeText(subject), Compatibility: levels[subject]})
+	for _, subject := range slices.Sorted(maps.Keys(settings)) {
+		entries = append(entries, schemaEntry{Subject: freeText(subject), registryEntry: settings[subject]})
 	}
 	return entries
 }

@@ -34,7 +34,7 @@ func (s SchemaCheck) Warnings(ctx context.Context, topic string, change ConfigCh
 	if !change.AffectsValidation() {
 		return nil, nil
 	}
-	rules := change.rulesAfter()
+	rules := change.RulesAfter()
 	if rules == nil {
 		return nil, nil
 	}
@@ -72,8 +72,8 @@ func (s SchemaCheck) latest(ctx context.Context, subject string) (*schema.Schema
 	return registry.Latest(ctx, subject)
 }
 
-// rulesAfter returns what a topic validates after the change, or nil.
-func (c ConfigChange) rulesAfter() *config.SchemaRules {
+// RulesAfter returns what a topic validates after the change, or nil.
+func (c ConfigChange) RulesAfter() *config.SchemaRules {
 	overrides := map[string]string{}
 	for _, current := range c.Current {
 		if current.Value != nil && !slices.Contains(c.Remove, current.Key) {

@@ -21,27 +21,29 @@ import (
 func ApplyCommand() *cli.Command {
 	return &cli.Command{
 		Name: "apply", Short: "Bring topics, users, ACLs, quotas and schemas to what YAML files say",
-		Long: "It covers topics, configs, users, ACLs, quotas and schemas. It also reads Strimzi's KafkaTopic and KafkaUser, " +
+		Long: "It covers teams, topics, configs, users, ACLs, quotas and schemas. It also reads Strimzi's KafkaTopic and KafkaUser, " +
 			"and works with Apache Kafka. If this command is interrupted, run it again.",
 		Actions: []cli.Action{{
 			Details: "Each argument is a file, a directory of .yaml and .yml files, or - for standard input. " +
 				"docs/operate/daily/apply.md describes them. Nothing changes if a file is invalid, or if a step needs an option that " +
 				"is not given. No topic is ever deleted.",
 			Operands: "FILE...",
-			Options:  []string{"file", "dry-run", "prune", "allow-record-loss", "allow-more-partitions", "secrets-dir", "wait"},
-			Rare:     []string{"reset-passwords", "strimzi-cluster"},
+			Options:  []string{"file", "dry-run", "check", "prune", "allow-record-loss", "allow-more-partitions", "secrets-dir", "wait"},
+			Rare:     []string{"reset-passwords", "no-revoke", "strimzi-cluster"},
 			Examples: []string{"barnabas apply cluster.yaml --dry-run", "barnabas apply -f cluster.yaml --profile prod"},
 		}},
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: "file", Aliases: []string{"f"}, Arg: "file", Text: "The same as an argument. Repeat the option for more."},
 			{Name: "dry-run", Text: "Print the steps and have the brokers validate them, but change nothing."},
-			{Name: "prune", Text: "Remove the configs, limits, credentials and ACLs that declared topics, groups, quotas and " +
+			{Name: "check", Text: "Like --dry-run, but exit with 1 if there is a step."},
+			{Name: "prune", Text: "Remove the configs, limits, credentials and ACLs that declared teams, topics, groups, quotas and " +
 				"principals have beyond the files."},
 			{Name: "allow-record-loss", Text: "Allow steps that can delete records, such as a shorter retention, " +
 				"another cleanup policy or fewer replicas."},
 			{Name: "allow-more-partitions", Text: "Allow adding partitions to a topic, which sends keys to other partitions."},
 			{Name: "reset-passwords", Text: "Set the passwords of existing users even if no login can check them."},
+			{Name: "no-revoke", Text: "Keep the open connections and delegation tokens of a user whose password changes."},
 			{Name: "secrets-dir", Arg: "directory", Text: "A directory with a subdirectory for each Secret, and a file " +
 				"in it for each key. The default is the variable " + spec.SecretsVariable + "."},
 			{Name: "strimzi-cluster", Arg: "name", Text: "Skip the resources of other Strimzi clusters than this one, " +
@@ -75,10 +77,12 @@ func applyOptions(c *cli.Call) (o declare.Options, err error) {
 		err = cli.Usage("--wait must not be negative.")
 	}
 	o.Wait = time.Duration(seconds) * time.Second
-	o.DryRun = a.Has("dry-run")
+	o.DryRun = a.Has("dry-run") || a.Has("check")
 	o.Policy = declare.Policy{
 		Prune:               a.Has("prune"),
 		ResetPasswords:      a.Has("reset-passwords"),
+		KeepAccess:          a.Has("no-revoke"),
+		NoteUndeclared:      a.Has("check") || a.Has("prune"),
 		AllowRecordLoss:     a.Has("allow-record-loss"),
 		AllowMorePartitions: a.Has("allow-more-partitions"),
 	}
@@ -173,7 +177,7 @@ func (a applied) print(c *cli.Call, failure error) error {
 	changes := cli.Counted(len(a.Steps), "change")
 	_, rejected := errors.AsType[*spec.Error](failure)
 	if failure != nil {
-		a.Error = failure.Error()
+		a.Error = c.NameCluster(failure.Error())
 		fmt.Fprintln(c.Err, a.Error)
 		c.Hint(failure)
 	}
@@ -196,7 +200,8 @@ func (a applied) print(c *cli.Call, failure error) error {
 			return err
 		}
 	}
-	if failure != nil {
+	differs := c.Args.Has("check") && len(a.Steps) > 0
+	if failure != nil || differs {
 		return cli.ErrReported
 	}
 	return nil

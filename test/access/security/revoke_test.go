@@ -171,12 +171,19 @@ func revokeByPruning(t *testing.T, c *fixture.Secured) {
 	c.Run(prune("password: first"))
 	first := holdLogin(t, c.Login("bob", "first"))
 	token := first.holdToken(c, "bob")
-	c.Run(prune("password: second, mechanisms: [SCRAM-SHA-512]"))
+	c.Run(prune("password: first, mechanisms: [SCRAM-SHA-512]") + " --reset-passwords")
+	c.Run(prune("password: second") + " --no-revoke")
 	c.Run(prune("mechanisms: []") + " --dry-run")
-	first.expect("a declared user who keeps a password", 3)
+	first.expect("a declared user who keeps its access", 3)
 
+	c.Run(prune("password: third"))
+	first.expect("a replaced password", 0)
+	token.expect("the token of a replaced password", 0)
+
+	third := holdLogin(t, c.Login("bob", "third"))
+	token = third.holdToken(c, "bob")
 	c.Run(prune("mechanisms: []"))
-	first.expect("a pruned password", 0)
+	third.expect("a pruned password", 0)
 	token.expect("the token of a pruned password", 0)
 }
 

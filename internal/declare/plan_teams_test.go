@@ -1,0 +1,144 @@
+package declare
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"barnabas/internal/declare/spec"
+	"barnabas/internal/protocol/wire"
+	"barnabas/test/support/testseed"
+)
+
+func loadText(t *testing.T, text string) *spec.Spec {
+	t.Helper()
+	s, err := spec.Load(spec.Sources{Paths: []string{"-"}, Stdin: strings.NewReader(text)})
+	if err != nil {
+		t.Fatalf("loading %s failed: %v", text, err)
+	}
+	return s
+}
+
+func randomTeam(random *rand.Rand, name string) string {
+	some := func(choices ...string) string {
+		random.Shuffle(len(choices), func(i, j int) { choices[i], choices[j] = choices[j], choices[i] })
+		return strings.ReplaceAll(strings.Join(choices[:random.IntN(len(choices)+1)], ", "), "NAME", name)
+	}
+	members := func() string { return some("User:NAME-1", "User:NAME-2", "Group:NAME") }
+	return fmt.Sprintf("teams: [{name: %s, prefixes: [%[1]s., %s], limits: {%s}, streams: [%s], applications: [%s], deployers: [%s], readers: [%s]}]\n",
+		name, some("NAME-a.", "NAME-b."), some("min.replicas: 2", "max.partitions: 9"), some("NAME.x", "NAME.y"), members(), members(), members())
+}
+
+// stateOf returns a cluster that has nothing but what a file declares.
+func stateOf(s *spec.Spec) *state {
+	current := &state{defaults: s.Defaults.Values(), acls: map[spec.Binding]bool{}}
+	for _, acl := range s.ACLs {
+		current.acls[acl.Binding] = true
+	}
+	return current
+}
+
+func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.New(t), 0))
+	const outsider = "acls: [{principal: User:outsider, resource: {type: topic, name: shop., patternType: prefixed}, operations: [read, describeConfigs]}]\n"
+	for range 200 {
+		others := "---\n" + randomTeam(random, "pay") + outsider
+		old, next := randomTeam(random, "shop"), randomTeam(random, "shop")
+		current, want := stateOf(loadText(t, old+others)), stateOf(loadText(t, next+others))
+
+		plan, faults := newPlan(loadText(t, next), current, Policy{Prune: true})
+		for _, step := range plan.Steps {
+			switch step.Action {
+			case AddACL:
+				current.acls[step.binding] = true
+			case RemoveACL:
+				delete(current.acls, step.binding)
+			case SetTeams:
+				maps.Copy(current.defaults, step.set.Values())
+				for _, key := range step.unset {
+					delete(current.defaults, key)
+				}
+			}
+		}
+		if len(faults) > 0 || !maps.Equal(current.acls, want.acls) || !maps.Equal(current.defaults, want.defaults) {
+			t.Fatalf("from %sto %sfaults = %v, defaults = %v, ACLs = %v; want no fault, %v and %v",
+				old, next, faults, current.defaults, sortedBindings(current.acls), want.defaults, sortedBindings(want.acls))
+		}
+	}
+}
+
+func TestPlansWithTeams(t *testing.T) {
+	loss := Policy{AllowRecordLoss: true}
+	for _, c := range []struct {
+		file   string
+		policy Policy
+		want   []string // a part of each step, and then of each fault
+	}{
+		{"topics: [{name: plain, replicationFactor: 2}]", loss, []string{"remove replicas", "team p: it needs at least 3"}},
+		{"{topics: [{name: plain, replicationFactor: 2}], teams: [{name: p, prefixes: p, limits: {min.replicas: 2}}]}", loss,
+			[]string{"configure teams", "remove replicas"}},
+		{"cluster: {config: {team.p.contact: me, message.max.bytes: 9}}", Policy{Prune: true}, []string{"teams: team.p.contact=me", "configure cluster"}},
+		{"teams: [{name: p, contact: me}]", Policy{CreateOnly: true}, nil},
+		{"teams: [{name: q}]", Policy{CreateOnly: true}, []string{"team.q.prefixes=q."}},
+	} {
+		current := sampleState()
+		current.defaults = map[string]string{"team.p.prefixes": "p", "team.p.min.replicas": "3"}
+		plan, faults := newPlan(loadText(t, c.file), current, c.policy)
+		var got []string
+		for _, step := range plan.Steps {
+			got = append(got, step.String())
+		}
+		for _, fault := range faults {
+			got = append(got, fault.Error())
+		}
+		if !linesMatch(got, c.want) {
+			t.Errorf("plan for %s = %q, want %q", c.file, got, c.want)
+		}
+	}
+}
+
+func TestInvalidTeamsAreRejected(t *testing.T) {
+	for team, want := range map[string]string{
+		"name: a.b":                          "invalid team name",
+		"name: a, prefixes: []":              "at least one prefix",
+		"name: a, prefixes: ['a,b']":         "invalid prefix",
+		"name: a, prefixes: ['']":            "invalid prefix",
+		"name: a, streams: [b.x]":            "must begin with a.",
+		"name: a, readers: [bob]":            "invalid principal",
+		"name: a, limits: {max.topics: 1}":   "unknown key",
+		"name: a, quotas: {}":                "it has none",
+		"name: default, readers: [User:bob]": "no members",
+		"name: a}, {name: a":                 "already declared",
+	} {
+		_, err := spec.Load(spec.Sources{Paths: []string{"-"}, Stdin: strings.NewReader("teams: [{" + team + "}]")})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("error for the team {%s} = %v, want %q", team, err, want)
+		}
+	}
+}
+
+func TestNoRequestHasMorePartitionsThanBrokersTake(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.New(t), 0))
+	var steps []Step
+	for i := range 2000 {
+		action := []Action{CreateTopic, AddPartitions}[i/1000]
+		steps = append(steps, Step{Action: action, topic: spec.Topic{Partitions: 1 + random.IntN(1<<random.IntN(14))}})
+	}
+
+	sent := 0
+	for batch := range batches(steps) {
+		partitions := 0
+		for _, step := range batch {
+			partitions += step.topic.Partitions
+		}
+		if partitions > wire.MaxPartitionsPerRequest {
+			t.Errorf("partitions of a request = %d, want at most %d", partitions, wire.MaxPartitionsPerRequest)
+		}
+		sent += len(batch)
+	}
+	if sent != len(steps) {
+		t.Errorf("steps in requests = %d, want %d", sent, len(steps))
+	}
+}
