@@ -13,8 +13,12 @@ var accessTasks = []Task{{
 	Command: "barnabas users grant NAME --consume TOPIC -b HOST:PORT",
 	Page:    "docs/operate/security/users.md",
 }, {
+	Phrase: "share a cluster among teams, each within its limits",
+	Words:  "team tenant multi-tenant multi-tenancy naming naming-convention chargeback showback budget guardrail self-service department namespace",
+	Page:   "docs/operate/teams.md", InManual: true,
+}, {
 	Phrase:  "give a team its rights",
-	Words:   "team role rbac ldap department tenant namespace prefix wildcard people group right permission grant",
+	Words:   "role rbac team ldap prefix wildcard people group right permission grant",
 	Command: "barnabas acls add --allow-principal Group:TEAM --operation read,describe --topic TOPIC -b HOST:PORT",
 	Page:    "docs/operate/security/authorization.md#groups",
 }, {
@@ -37,7 +41,7 @@ var accessTasks = []Task{{
 }, {
 	Phrase: "reset the admin's password",
 	Words:  "admin administrator superuser root forgot locked-out password",
-	Page:   "docs/operate/security/users.md#change-or-reset-the-admins-password", InManual: true,
+	Page:   "docs/operate/security/users.md#change-or-reset-the-admins-password",
 }, {
 	Phrase: "let people sign in through the company's provider",
 	Words: "sso single-sign-on sign-on sign-in oidc openid oauth oauth2 oauthbearer okta keycloak entra azure-ad google saml idp " +

@@ -32,7 +32,7 @@ const (
 // A comment "<!-- test: WHAT -->" stands for what the page says in words. It is either one of
 // the actions in act, or it says how to run the next block: "on N" in a node's directory, "in
 // the background", "may fail", "until it succeeds" or "until it matches". Before a ```properties
-// block it is "save as FILE", "add to FILE" of each node, or "restart with".
+// block it is "save as FILE", "add to FILE" of each node, or "restart with". A ```yaml block takes the first.
 type reader struct {
 	*fixture.Secured
 	t          *testing.T
@@ -100,7 +100,7 @@ func (r *reader) shell(script string) {
 }
 
 // part is a comment or a block of a page.
-var part = regexp.MustCompile("(?sm)^ *<!-- test: (.*?) -->$|^( *)```(sh|text|properties)\n(.*?)^ *```$")
+var part = regexp.MustCompile("(?sm)^ *<!-- test: (.*?) -->$|^( *)```(sh|text|properties|yaml)\n(.*?)^ *```$")
 
 func (r *reader) follow(page string) {
 	r.t.Helper()
@@ -149,7 +149,7 @@ func (r *reader) followText(page, text string) {
 			}
 			r.run(how, content(p), want)
 			how = ""
-		case kind == "properties" && how != "":
+		case (kind == "properties" || kind == "yaml") && how != "":
 			r.configure(how, r.addresses.Replace(content(p)))
 			how = ""
 		}
