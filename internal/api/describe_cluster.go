@@ -81,8 +81,10 @@ func handleDescribeCluster(b *Broker, q *Request) {
 	})
 
 	if topic, asked := asksWhy(&in.UnknownTags); asked {
-		// The reasons name log directories, which DescribeLogDirs protects.
-		if !b.allowsCluster(q, acl.Describe) {
+		// The reasons name log directories, which DescribeLogDirs protects. An insider gets them without those.
+		caller := b.caller(q)
+		caller.Confined = b.lacksAccess(q, command.Describe) && caller.IsInsider(topic)
+		if !caller.Confined && !b.allowsCluster(q, acl.Describe) {
 			reject(wire.ClusterAuthorizationFailed, explain(wire.ClusterAuthorizationFailed))
 			return
 		}
@@ -91,7 +93,7 @@ func handleDescribeCluster(b *Broker, q *Request) {
 			return
 		}
 		b.background(q, func(ctx context.Context) {
-			reasons, _ := json.Marshal(b.Explainer.Topic(ctx, topic)) // of strings
+			reasons, _ := json.Marshal(b.Explainer.Topic(ctx, caller, topic)) // of strings
 			r.UnknownTags.Set(wire.ExtensionTag, reasons)
 			q.Reply(r)
 		})

@@ -28,7 +28,7 @@
 //	the registry        registry.go page.go
 //	a request           request.go decode.go errors.go stats.go local.go
 //	the broker          broker.go clock.go excluded.go features.go first_topics.go
-//	authorization       access.go access_denied.go principal.go schemas_guard.go
+//	authorization       access.go access_denied.go insiders.go principal.go schemas_guard.go
 //	clients and quotas  clients.go throttle.go mute.go
 //	auditing            audit.go audit_access.go audit_brokers.go audit_commands.go audit_groups.go
 //	                    audit_routine.go audit_settings.go audit_topics.go

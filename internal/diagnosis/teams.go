@@ -175,18 +175,12 @@ func (b *Broker) sumTeamBytes(ctx context.Context) map[string]teamBytes {
 	return sums
 }
 
-// ownTeamBytes returns this broker's share of each team that has a limit on bytes.
+// ownTeamBytes returns this broker's share of each team.
 func (b *Broker) ownTeamBytes() map[string]teamBytes {
 	c := b.Config.Load()
 	sums := map[string]teamBytes{}
-	for _, p := range b.Replicas.Partitions() {
-		team, log := c.TeamOf(p.Topic), p.Log()
-		// A replica that a move is adding would count beside the one that it replaces.
-		if team == nil || !hasByteLimit(team) || log == nil || slices.Contains(p.View().Adding, b.ID) {
-			continue
-		}
-		stats, _ := log.Stats() // unlike Size, it loads no idle log; an unusable one is a problem of its own
-		sums[team.Name] = sums[team.Name].plus(teamBytes{teams.ReservedBytes(p.Topic, log.Config()), stats.Size})
+	for team, share := range teams.Shares(c, b.ID, b.Replicas.Partitions()) {
+		sums[team] = teamBytes{share.ReservedBytes, share.StoredBytes}
 	}
 	return sums
 }

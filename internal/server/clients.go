@@ -42,6 +42,7 @@ func (c *conn) changedRole() bool {
 		return false
 	}
 	a.groups = groups
+	a.client.SetLoginGroups(groups.Names())
 	return a.broker != c.s.o.Broker.LooksLikeBroker(&c.info, c.clientID)
 }
 
@@ -53,6 +54,7 @@ func (c *conn) attach(principal string, authenticated bool, now time.Time) {
 		Broker: authenticated && c.s.o.Broker.LooksLikeBroker(&c.info, c.clientID),
 	}
 	client := c.s.o.Clients.Connect(id, now)
+	client.SetLoginGroups(c.info.Groups().Names())
 	c.detach(now)
 	c.attached = attachment{client: client, clientID: c.clientID, authenticated: authenticated, groups: c.info.Groups(), broker: id.Broker}
 	c.attachSoftware()

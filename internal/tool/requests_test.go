@@ -38,10 +38,14 @@ func requestsPage() string {
 		if c.Changes {
 			changes = "yes"
 		}
+		access := accessNames[c.Access]
+		if c.Insiders {
+			access += ", or [an insider](teams.md#what-a-team-sees)"
+		}
 		if c.Access == command.ClusterAction {
 			fmt.Fprintf(&betweenBrokers, "| `%s` | %d | %s | %s |\n", c.Name, c.Version, changes, c.Summary)
 		} else {
-			fmt.Fprintf(&fromTools, "| `%s` | %d | %s | %s | %s |\n", c.Name, c.Version, accessNames[c.Access], changes, c.Summary)
+			fmt.Fprintf(&fromTools, "| `%s` | %d | %s | %s | %s |\n", c.Name, c.Version, access, changes, c.Summary)
 		}
 	}
 

@@ -243,7 +243,7 @@ func mergeUses(all []table.Use) []table.Use {
 	merged := []table.Use{}
 	indexes := map[table.Use]int{}
 	for _, u := range all {
-		key := table.Use{Identity: u.Identity, Software: u.Software, Role: u.Role}
+		key := table.Use{Identity: u.Identity, Software: u.Software, Role: u.Role, Inspects: u.Inspects}
 		if i, seen := indexes[key]; seen {
 			merged[i].Rate += u.Rate
 			merged[i].IdleMs = min(merged[i].IdleMs, u.IdleMs)

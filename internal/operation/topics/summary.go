@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -89,6 +91,22 @@ func KnownConfigs(ctx context.Context, k kmsg.Requestor, names []string, keys ..
 	return found
 }
 
+// topicsPerCommand keeps a request within command.MaxRequest, even with the longest names.
+const topicsPerCommand = 2000
+
+// InsiderSizes is for a caller that may not describe the log directories. It returns the sizes of one
+// broker's replicas in those topics of which the caller is an insider, as far as the broker responds.
+func InsiderSizes(ctx context.Context, broker kmsg.Requestor, topics []string) (all []adminreq.TieredSize) {
+	for names := range slices.Chunk(topics, topicsPerCommand) {
+		var sizes []adminreq.TieredSize
+		if command.Call(ctx, broker.Request, adminreq.SizesCommand, names, &sizes) != nil {
+			break
+		}
+		all = append(all, sizes...)
+	}
+	return all
+}
+
 // logSize is the size of a leader's log.
 type logSize struct {
 	bytes     int64 // negative if it is unknown
@@ -138,10 +156,18 @@ func leaderSizes(ctx context.Context, k *kgo.Client, listed kadm.TopicDetails, n
 
 func askForSizes(ctx context.Context, k *kgo.Client, leader int32, led kadm.TopicsSet) map[wire.TopicPartition]logSize {
 	dirs, err := kadm.NewClient(k).DescribeBrokerLogDirs(ctx, leader, led)
-	if err != nil {
-		return nil
-	}
 	sizes := map[wire.TopicPartition]logSize{}
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		for _, size := range InsiderSizes(ctx, k.Broker(int(leader)), led.Topics()) {
+			if led.Lookup(size.Topic, size.Partition) {
+				sizes[wire.TopicPartition{Topic: size.Topic, Partition: size.Partition}] = logSize{size.Bytes, true}
+			}
+		}
+	}
+	if err != nil {
+		return sizes
+	}
+
 	dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
 		if !p.IsFuture && led.Lookup(p.Topic, p.Partition) {
 			sizes[wire.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = logSize{bytes: p.Size}
@@ -149,7 +175,6 @@ func askForSizes(ctx context.Context, k *kgo.Client, leader int32, led kadm.Topi
 	})
 
 	// Log directories have only the local part of a tiered log. Kafka lacks this command.
-	const topicsPerCommand = 2000
 	for names := range slices.Chunk(led.Topics(), topicsPerCommand) {
 		var tiered []adminreq.TieredSize
 		if command.Call(ctx, k.Broker(int(leader)).Request, adminreq.TieredSizesCommand, names, &tiered) != nil {

@@ -20,6 +20,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -44,7 +45,8 @@ const (
 	lookupTimeout = 500 * time.Millisecond
 )
 
-var expiredOnArrival = problem.Define(problem.Definition{
+// ExpiredOnArrival is the problem of a Tracker. Its cause names a client.
+var ExpiredOnArrival = problem.Define(problem.Definition{
 	Code: "expired-on-arrival", Severity: problem.Warning,
 	Meaning: "A client has written records whose [timestamps](../operate/daily/cleanup.md#timestamps-in-the-past) were over an hour " +
 		"past `retention.ms`. They are kept for `retention.ms` from their arrival, or without `log.retention.by.arrival.enable` only until " +
@@ -174,6 +176,13 @@ func (t *Tracker) Problems(ctx context.Context) ([]problem.Problem, error) {
 	return problems, nil
 }
 
+// namedClient matches how the problem and MixedSegments.Why introduce a client.
+var namedClient = regexp.MustCompile(`client "(?:[^"\\]|\\.)*" at \S*`)
+
+// HideClient removes the client's id and address from a text of this package. A batch does not say who
+// had logged in, so no team can be told that the client is its own.
+func HideClient(text string) string { return namedClient.ReplaceAllLiteralString(text, "a client") }
+
 // problemOf names no partition and no time, so that the leaders of one client's batches report the same.
 // It names no principal either, because Describe on the topic is enough to read it.
 func problemOf(b Batch) problem.Problem {
@@ -187,7 +196,7 @@ func problemOf(b Batch) problem.Problem {
 	}
 
 	keep := fmt.Sprintf("barnabas configs alter --topic %s --add-config retention.ms=-1 --bootstrap-server HOST:PORT", problem.Quote(b.Topic))
-	return expiredOnArrival.New(problem.Topic(b.Topic), cause, problem.Remedy{
+	return ExpiredOnArrival.New(problem.Topic(b.Topic), cause, problem.Remedy{
 		Text: "If the old timestamps are intended, " + keep + " keeps the records for good, and ends this warning and the topic's deletion by time. " +
 			"Otherwise correct the producer, or give new records the broker's time with this command. " +
 			"The warning then ends an hour after the last such batch.",

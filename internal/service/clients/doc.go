@@ -20,4 +20,6 @@
 //  5. A topic's last write and read are kept apart from its entries, which are bounded. A full table so
 //     never makes a topic seem unused.
 //  6. A report of topics takes no lock, and neither does noting a client that has an entry.
+//  7. A caller that is confined to its team gets its own principal's clients, and of the others only what they
+//     do on the team's topics and groups. Such a client is named only if its own session is an insider.
 package clients

@@ -13,7 +13,7 @@ import (
 const ListCommand = "clients"
 
 var _ = command.Define[Selection](command.Spec{
-	Name: ListCommand, Access: command.DescribeAndDescribeConfigs,
+	Name: ListCommand, Access: command.DescribeAndDescribeConfigs, Insiders: true,
 	Summary: "Lists one broker's present and recent clients, without the names of resources that the caller may not describe.",
 })
 
@@ -39,6 +39,8 @@ type Report struct {
 	Totals
 	// Failures are those within the Retention, the latest first.
 	Failures []Failure `json:"failures"`
+	// OnlyFailures means that the connections, rates and Totals are hidden, and not zero (invariant 7).
+	OnlyFailures bool `json:"only_failures,omitempty"`
 }
 
 // Failure is a Cause, with the time since it last occurred.
@@ -79,6 +81,11 @@ func (t *Table) list(caller command.Caller, in Selection, now time.Time) []Repor
 				continue
 			}
 			r.IdleMs = max(0, now.Sub(last)).Milliseconds()
+		}
+
+		if caller.Confined && !isOwn(caller, c.id) {
+			reports = append(reports, c.confine(caller, r)...)
+			continue
 		}
 
 		r.Connections = n

@@ -27,6 +27,8 @@ type Identity struct {
 	Unauthenticated bool `json:"unauthenticated"`
 	// Broker is set for the connections between brokers.
 	Broker bool `json:"inter_broker"`
+	// Outside is set only in a report to a team, where it stands for all clients that are not named (invariant 7).
+	Outside bool `json:"outside_team,omitempty"`
 }
 
 // Table is the clients of one broker. The zero value is ready, and safe for concurrent use.

@@ -49,7 +49,7 @@ func (f *topicsFixture) note(id Identity, role Role, h Hosted, bytes int) {
 }
 
 func (f *topicsFixture) describe(h Hosted) TopicReport {
-	return f.report("t", h, true, f.now).TopicReport
+	return f.report(command.Caller{}, "t", h, true, f.now).TopicReport
 }
 
 func app(i int) Identity { return Identity{ClientID: fmt.Sprint("app-", i)} }

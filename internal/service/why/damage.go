@@ -11,7 +11,7 @@ import (
 )
 
 // whyDamage names the offsets that this broker's replica cannot serve.
-func (e *Explainer) whyDamage(p *replica.Partition) (reasons []string) {
+func (e *Explainer) whyDamage(r reader, p *replica.Partition) (reasons []string) {
 	if p.Log() == nil {
 		return nil
 	}
@@ -27,25 +27,28 @@ func (e *Explainer) whyDamage(p *replica.Partition) (reasons []string) {
 		}
 		command := fmt.Sprintf("barnabas accept-loss --bootstrap-server HOST:PORT --topic %s --partition %d --offsets %d-%d", problem.Quote(p.Topic), p.Index, d.First, d.End-1)
 		if errors.Is(failure, storage.ErrOutcomeLost) {
-			remedy = fmt.Sprintf("Nothing has been dropped: %v. Abort them, or use commit in place of abort: %s --transactions abort", failure, command)
+			remedy = fmt.Sprintf("Nothing has been dropped: %v. Abort them, or use commit in place of abort: %s --transactions abort",
+				r.either(failure.Error(), storage.ErrOutcomeLost.Error()), command)
 		} else if failure != nil {
-			remedy = fmt.Sprintf("The repair is being retried after: %v. If a replica is down, start it; otherwise restore the file from a backup, or accept the loss: %s", failure, command)
+			remedy = fmt.Sprintf("The repair is being retried%s. If a replica is down, start it; otherwise restore the file from a backup, or accept the loss: %s",
+				r.detail(" after: "+failure.Error()), command)
 			if !d.Missing {
 				remedy = "If you replaced that file on purpose, stop the broker and remove barnabas.manifest beside it. " + remedy
 			}
 		}
-		reasons = append(reasons, fmt.Sprintf("Partition %d: offsets %d-%d are %s on broker %d (%s). %s", p.Index, d.First, d.End-1, state, e.o.BrokerID, d.File, remedy))
+		reasons = append(reasons, fmt.Sprintf("Partition %d: offsets %d-%d are %s on broker %d%s. %s",
+			p.Index, d.First, d.End-1, state, e.o.BrokerID, r.detail(" ("+d.File+")"), remedy))
 	}
 	return reasons
 }
 
 // whyTopicID names the logs that are not opened because they have another topic id.
-func (e *Explainer) whyTopicID(topic string) (reasons []string) {
+func (e *Explainer) whyTopicID(r reader, topic string) (reasons []string) {
 	for _, u := range e.o.Replicas.Unidentified() {
 		if tp := u.Log.Partition(); tp.Topic == topic {
-			reasons = append(reasons, fmt.Sprintf("Partition %d: the replica on broker %d is offline: %s in %s has topic id %s, expected %s. Start any replica that is down. "+
+			reasons = append(reasons, fmt.Sprintf("Partition %d: the replica on broker %d is offline: %s%s has topic id %s, expected %s. Start any replica that is down. "+
 				"If that does not settle it, stop this broker and remove its partition.metadata to keep the records in the topic, or move the directory away.",
-				tp.Partition, e.o.BrokerID, tp, u.Log.Dir(), u.Log.TopicID(), u.TopicID))
+				tp.Partition, e.o.BrokerID, tp, r.detail(" in "+u.Log.Dir()), u.Log.TopicID(), u.TopicID))
 		}
 	}
 	return reasons

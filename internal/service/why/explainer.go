@@ -1,4 +1,4 @@
-// Package why tells an operator what one broker knows to be wrong with a topic or a log directory.
+// Package why tells an operator or a team what one broker knows to be wrong with a topic or a log directory.
 // It only reads, and has no state.
 package why
 
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
@@ -56,7 +57,8 @@ const mostReasons = 1000
 
 // Topic returns what this broker knows about a topic: as the active
 // controller, as a leader, and from its own log directories.
-func (e *Explainer) Topic(ctx context.Context, topic string) []string {
+func (e *Explainer) Topic(ctx context.Context, caller command.Caller, topic string) []string {
+	r := reader{caller}
 	reasons := []string{}
 	switch {
 	case e.o.ZooKeeper.Connected():
@@ -69,38 +71,46 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 	}
 
 	// These come early, so that the many partitions which they explain do not crowd them out.
-	reasons = append(reasons, e.whyDisks(topic)...)
+	reasons = append(reasons, e.whyDisks(r, topic)...)
 	reasons = append(reasons, e.whyNoSpaceIsFreed(topic)...)
 	reasons = append(reasons, e.whyLargeSegments(topic)...)
 	if e.o.Controller.IsActive() {
 		said, err := e.o.Controller.Why(ctx, topic)
 		if err != nil {
-			said = []string{"The controller did not respond: " + err.Error() + "."}
+			said = []string{"The controller did not respond" + r.detail(": "+err.Error()) + "."}
 		}
 		reasons = append(reasons, said...)
 	}
 
 	if t := e.o.Replicas.Topic([]byte(topic)); t != nil {
-		suspended := ""
+		suspended, isFilling := "", false
 		for index := range t.Len() {
 			if p := t.Partition(int32(index)); p != nil {
 				reasons = append(reasons, e.whyReplicas(p)...)
-				reasons = append(reasons, e.whyDamage(p)...)
+				reasons = append(reasons, e.whyDamage(r, p)...)
 				reasons = append(reasons, e.whyCleanup(p)...)
-				reasons = append(reasons, e.whyTier(p)...)
+				reasons = append(reasons, e.whyTier(r, p)...)
+				isFilling = isFilling || p.View().Role == replica.Leader && p.WriteMode() != replica.Writable
 				if log := p.Log(); log != nil {
-					reasons = append(reasons, e.o.Mixed.Why(log, t.ID())...)
+					for _, reason := range e.o.Mixed.Why(log, t.ID()) {
+						reasons = append(reasons, r.either(reason, backdated.HideClient(reason)))
+					}
 					suspended = log.Config().CleanupSuspended
 				}
 			}
 		}
 		if suspended != "" {
-			reasons = append(reasons, fmt.Sprintf("Broker %d: retention and compaction are suspended: %s.", e.o.BrokerID, strings.TrimSuffix(suspended, ".")))
+			reasons = append(reasons, fmt.Sprintf("Broker %d: retention and compaction are suspended%s.", e.o.BrokerID, r.detail(": "+strings.TrimSuffix(suspended, "."))))
+		}
+
+		// An operator learns that from the status of the link, which is closed to a team.
+		if isFilling && r.Confined {
+			reasons = append(reasons, fmt.Sprintf("Broker %d: the topic is read-only while a mirror link or a restore fills it.", e.o.BrokerID))
 		}
 	}
 
-	reasons = append(reasons, e.whyTopicID(topic)...)
-	reasons = append(reasons, e.whyDeadLetters(topic)...)
+	reasons = append(reasons, e.whyTopicID(r, topic)...)
+	reasons = append(reasons, e.whyDeadLetters(r, topic)...)
 
 	if len(reasons) > mostReasons {
 		reasons = append(reasons[:mostReasons], fmt.Sprintf("And %d more.", len(reasons)-mostReasons))
@@ -150,10 +160,11 @@ func whyLagging(l *replica.Lagging) string {
 
 // whyDisks says which of this broker's log directories with the topic's logs
 // take nothing more, and which have failed.
-func (e *Explainer) whyDisks(topic string) (reasons []string) {
+func (e *Explainer) whyDisks(r reader, topic string) (reasons []string) {
 	for _, d := range e.o.Storage.Dirs() {
 		if d.Err != nil {
-			reasons = append(reasons, fmt.Sprintf("Broker %d: log directory %s is offline: %v.", e.o.BrokerID, d.Path, d.Err))
+			offline := r.either(fmt.Sprintf("log directory %s is offline: %v", d.Path, d.Err), "a log directory is offline")
+			reasons = append(reasons, fmt.Sprintf("Broker %d: %s.", e.o.BrokerID, offline))
 		}
 	}
 
@@ -177,11 +188,11 @@ func (e *Explainer) whyDisks(topic string) (reasons []string) {
 	slices.Sort(led)
 	slices.Sort(followed)
 
-	cause := fmt.Sprintf("Broker %d: the disk of %v is almost full", e.o.BrokerID, full)
+	cause := fmt.Sprintf("Broker %d: the disk%s is almost full", e.o.BrokerID, r.detail(fmt.Sprintf(" of %v", full)))
 	for _, dir := range full {
 		if vfs.LacksInodes(dir) && len(led)+len(followed) > 0 {
-			reasons = append(reasons, fmt.Sprintf("Broker %d: the disk of %s has free bytes, but is out of inodes (df -i). "+
-				"Remove other programs' files from it, or delete topics or segments.", e.o.BrokerID, dir))
+			reasons = append(reasons, fmt.Sprintf("Broker %d: the disk%s has free bytes, but is out of inodes (df -i). "+
+				"Remove other programs' files from it, or delete topics or segments.", e.o.BrokerID, r.detail(" of "+dir)))
 		}
 	}
 	if len(led) > 0 {
@@ -193,9 +204,10 @@ func (e *Explainer) whyDisks(topic string) (reasons []string) {
 	return reasons
 }
 
-func (e *Explainer) whyDeadLetters(topic string) (reasons []string) {
+func (e *Explainer) whyDeadLetters(r reader, topic string) (reasons []string) {
 	for _, s := range e.o.Delivery.Stuck(topic) {
-		reasons = append(reasons, fmt.Sprintf("Partition %d: share group %s cannot write the dead letters of %s: %v.", s.Partition, s.Group, prose.Count(s.Records, "record"), s.Err))
+		reasons = append(reasons, fmt.Sprintf("Partition %d: %s cannot write the dead letters of %s%s.",
+			s.Partition, r.shareGroup(s.Group), prose.Count(s.Records, "record"), r.detail(": "+s.Err.Error())))
 	}
 	return reasons
 }

@@ -18,10 +18,10 @@ func (e *Explainer) tierProblem() string {
 	}
 }
 
-func (e *Explainer) whyTier(p *replica.Partition) []string {
+func (e *Explainer) whyTier(r reader, p *replica.Partition) []string {
 	if t := e.o.Tier.Log(p); t != nil {
 		if err := t.Problem(); err != nil {
-			return []string{fmt.Sprintf("Partition %d: tiered storage on broker %d: %v.", p.Index, e.o.BrokerID, err)}
+			return []string{fmt.Sprintf("Partition %d: tiered storage on broker %d%s.", p.Index, e.o.BrokerID, r.either(": "+err.Error(), " is failing"))}
 		}
 	}
 	return nil

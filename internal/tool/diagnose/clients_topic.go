@@ -106,10 +106,11 @@ func printUses(c *cli.Call, all []table.Use) {
 
 	rows := [][]string{{"ROLE", "PRINCIPAL", "CLIENT-ID", "ADDRESS", "SOFTWARE", "BYTES/S", "LAST"}}
 	for _, u := range all {
-		rows = append(rows, []string{
-			u.Role, clients.Printable(u.Principal), clients.Printable(u.ClientID), u.Address, cmp.Or(u.Software, "-"),
-			prose.Bytes(u.Rate), formatAge(u.IdleMs),
-		})
+		user, id := clients.Printable(u.Principal), clients.Printable(u.ClientID)
+		if u.Outside {
+			user, id = clients.Outsider, "-"
+		}
+		rows = append(rows, []string{u.Role, user, id, cmp.Or(u.Address, "-"), cmp.Or(u.Software, "-"), prose.Bytes(u.Rate), formatAge(u.IdleMs)})
 	}
 	c.PrintColumns(0, rows)
 
