@@ -30,6 +30,7 @@ type collector struct {
 	handlerBusy, handlerIdle time.Duration
 	// lateProducerCount gets the result of a count that a scrape has given up on; nil if there is none.
 	lateProducerCount chan int
+	teamTraffic       teamTraffic
 }
 
 func newCollector(sources *Sources, started time.Time) *collector {
@@ -55,6 +56,7 @@ func (s *scrape) collect() {
 	s.peers()
 	s.zooKeeper()
 	s.replicas()
+	s.teams()
 	s.logDirs()
 	s.cleaner()
 	s.requests()

@@ -1,6 +1,6 @@
 // Package metrics serves a broker's metrics and health checks over HTTP.
 //
-// It keeps no counters of its own and does no work between scrapes. A scrape
+// It does no work between scrapes, and its only counters are the sums by team. A scrape
 // reads plain stats from the broker's components and lists them as Kafka's
 // MBeans, which package jmx names by the JMX exporter's rules. What Kafka lacks
 // is written directly, as barnabas_* series. docs/operate/monitoring.md lists

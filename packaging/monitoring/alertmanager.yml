@@ -42,8 +42,11 @@ inhibit_rules:
 
   # Two alerts about one fault: the more specific notifies.
   - source_matchers: ['alertname = "BarnabasDiskFull"']
-    target_matchers: ['alertname = "BarnabasDiskSpaceLow"']
+    target_matchers: ['alertname =~ "BarnabasDisk(SpaceLow|FillingUp)"']
     equal: [job, instance, dir]
+  - source_matchers: ['alertname = "BarnabasTeamOverLimit"']
+    target_matchers: ['code = "team-over-limit"']
+    equal: [job]
   - source_matchers: ['alertname = "BarnabasQuorumVoterLagging"']
     target_matchers: ['alertname = "BarnabasQuorumVoterDown"']
     equal: [job, node_id]

@@ -262,6 +262,33 @@ groups:
           summary: "A log directory of {{ $labels.instance }} is offline"
           runbook: docs/operate/monitoring.md#barnabaslogdirectoryoffline
 
+      - alert: BarnabasTeamOverLimit
+        expr: >-
+          label_replace(sum by (job, team) (barnabas_team_stored_bytes{job="barnabas"})
+            > max by (job, team) (barnabas_team_max_bytes{job="barnabas"}), "limit", "max.total.bytes", "", "")
+          or label_replace(sum by (job, team) (barnabas_team_partitions{job="barnabas"})
+            > max by (job, team) (barnabas_team_max_partitions{job="barnabas"}), "limit", "max.total.partitions", "", "")
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Team {{ $labels.team }} is over its {{ $labels.limit }}; barnabas teams list has its contact"
+          runbook: docs/operate/monitoring.md#barnabasteamoverlimit
+
+      # Six hours even out the segments that retention deletes. The second term needs an hour of history, and
+      # ends the alert once a growth has stopped, as after a move of replicas.
+      - alert: BarnabasDiskFillingUp
+        expr: >-
+          predict_linear(barnabas_log_dir_free_bytes{job="barnabas"}[6h], 24 * 3600) < 0
+          and barnabas_log_dir_free_bytes{job="barnabas"} - 24 * (barnabas_log_dir_free_bytes{job="barnabas"} offset 1h
+            - barnabas_log_dir_free_bytes{job="barnabas"}) < 0
+        for: 90m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} will be full within a day at its present growth"
+          runbook: docs/operate/monitoring.md#barnabasdiskfillingup
+
       - alert: BarnabasDiskSpaceLow
         expr: barnabas_log_dir_free_bytes{job="barnabas"} / barnabas_log_dir_capacity_bytes{job="barnabas"} < 0.1
         for: 5m

@@ -78,7 +78,8 @@ func TestOnlyCausesNotify(t *testing.T) {
 			want: "BrokerDown",
 		},
 		{"no-quorum", "QuorumNoLeader ZooKeeperDisconnected ControllerCount Problem,code=quorum-unavailable", "QuorumNoLeader"},
-		{"full-disk", "DiskFull DiskSpaceLow Problem,code=disk-full ConsumerGroupStalled,group=a TransactionBlocksGroups", "DiskFull"},
+		{"full-disk", "DiskFull DiskSpaceLow DiskFillingUp Problem,code=disk-full ConsumerGroupStalled,group=a TransactionBlocksGroups", "DiskFull"},
+		{"team", "TeamOverLimit Warning,code=team-over-limit", "TeamOverLimit"},
 		{"slow-follower", "UnderReplicatedPartitions", "UnderReplicatedPartitions"},
 		{"unrelated", "BrokerDown LoginsFailing Problem,code=possible-loss", "BrokerDown, LoginsFailing, Problem possible-loss"},
 		{

@@ -238,7 +238,7 @@ func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 		}
 		return strings.Contains(body, "# TYPE barnabas_quorum_member_up ")
 	})
-	body += backupMetrics(t) + mirrorMetrics(t) + delayMetrics(t)
+	body += backupMetrics(t) + mirrorMetrics(t) + delayMetrics(t) + teamMetrics(t)
 	for _, m := range regexp.MustCompile(`# TYPE (barnabas_\w+)`).FindAllStringSubmatch(body, -1) {
 		if !strings.Contains(manual, "`"+m[1]+"`") {
 			t.Errorf("the metric %s is not documented in %s", m[1], reference)
