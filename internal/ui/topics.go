@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/security/acl"
 )
 
@@ -68,8 +69,12 @@ func (r *request) measure(e evidence, rows ...*topicRow) (starts, ends map[parti
 	}
 	wg.Go(func() { starts, ends = r.bounds(earliest, topics...) })
 	var tiered map[replicaID]int64
-	wg.Go(func() { tiered = r.tieredSizes(topics...) })
-	sizes = r.sizes(topics...)
+	if r.may(acl.Describe) {
+		wg.Go(func() { tiered = r.tieredSizes(topics...) })
+		sizes = r.sizes(topics...)
+	} else {
+		sizes = r.insiderSizes(topics...)
+	}
 	wg.Wait()
 	maps.Copy(sizes, tiered)
 
@@ -134,13 +139,21 @@ func getTopic(r *request) (any, error) {
 	e := r.gatherEvidence(t)
 	result := struct {
 		*topicRow
-		Layout  []partitionRow `json:"layout"`
-		Reasons []string       `json:"reasons"`
-	}{newTopicRow(t, e), []partitionRow{}, []string{}}
+		Layout  []partitionRow  `json:"layout"`
+		Reasons []string        `json:"reasons"`
+		Owner   *adminreq.Owner `json:"owner,omitempty"`
+	}{topicRow: newTopicRow(t, e), Layout: []partitionRow{}, Reasons: []string{}}
 	var wg sync.WaitGroup
-	if r.may(acl.Describe) {
+	mayDescribe := r.may(acl.Describe)
+	if mayDescribe {
 		wg.Go(func() { result.Reasons = r.why(*t.Topic) })
 	}
+	wg.Go(func() {
+		result.Owner = r.owner(*t.Topic)
+		if isInsider(result.Owner) && !mayDescribe {
+			result.Reasons = r.why(*t.Topic)
+		}
+	})
 	starts, ends, sizes := r.measure(e, result.topicRow)
 	wg.Wait()
 	for _, p := range topics.Partitions(t, e.moving) {
