@@ -119,6 +119,8 @@ func appliedSection(w *strings.Builder, title string, t *table, want func(*Defin
 		column = "broker default"
 	}
 	fmt.Fprintf(w, "\n## %s\n\n| property | type | default | valid values | %s | description |\n|---|---|---|---|---|---|\n", title, column)
+
+	var rows sharedRows
 	for _, d := range t.sorted {
 		if d.Status() != Applied || !want(d) {
 			continue
@@ -136,27 +138,60 @@ func appliedSection(w *strings.Builder, title string, t *table, want func(*Defin
 		if t == topicTable || t == groupTable {
 			mode = code(d.BrokerKey, "none")
 		}
-		fmt.Fprintf(w, "| `%s` | %s | %s | %s | %s | %s |\n", d.Name, d.Type, dflt, cell(d.Valid.String()), mode, cell(d.Doc))
+		rows.add(d.Name, fmt.Sprintf("%s | %s | %s | %s | %s", d.Type, dflt, cell(d.Valid.String()), mode, description(t, d)))
+	}
+	rows.write(w)
+}
+
+// description refers to a topic's or a group's property instead of repeating its text for the broker's default.
+func description(t *table, d *Definition) string {
+	if t != brokerTable {
+		return cell(d.Doc)
+	}
+
+	isHeir := func(heir *Definition) bool { return heir.BrokerKey == d.Name && heir.Doc == d.Doc }
+	if i := slices.IndexFunc(topicTable.sorted, isHeir); i >= 0 {
+		return "Default of a topic's [`" + topicTable.sorted[i].Name + "`](#topic)."
+	}
+	if i := slices.IndexFunc(groupTable.sorted, isHeir); i >= 0 {
+		return "Default of a group's [`" + groupTable.sorted[i].Name + "`](#group)."
+	}
+	return cell(d.Doc)
+}
+
+// sharedRows are the rows of a table in which properties with equal cells share one.
+type sharedRows struct {
+	cells []string            // of each row, in the order of its first property
+	names map[string][]string // by cells
+}
+
+func (r *sharedRows) add(name, cells string) {
+	if r.names == nil {
+		r.names = map[string][]string{}
+	}
+	if r.names[cells] == nil {
+		r.cells = append(r.cells, cells)
+	}
+	r.names[cells] = append(r.names[cells], name)
+}
+
+func (r *sharedRows) write(w *strings.Builder) {
+	for _, cells := range r.cells {
+		fmt.Fprintf(w, "| `%s` | %s |\n", strings.Join(r.names[cells], "`, `"), cells)
 	}
 }
 
 // statusSection lists the properties of one status, one row per reason.
 func statusSection(w *strings.Builder, status Status, title, text string) {
 	fmt.Fprintf(w, "\n## %s\n\n%s\n\n| properties | reason |\n|---|---|\n", title, text)
-	var reasons []string
-	names := map[string][]string{}
+
+	var rows sharedRows
 	for _, d := range slices.Concat(brokerTable.sorted, topicTable.sorted) {
-		if d.Status() != status {
-			continue
+		if d.Status() == status {
+			rows.add(d.Name, cell(d.Doc))
 		}
-		if names[d.Doc] == nil {
-			reasons = append(reasons, d.Doc)
-		}
-		names[d.Doc] = append(names[d.Doc], d.Name)
 	}
-	for _, reason := range reasons {
-		fmt.Fprintf(w, "| `%s` | %s |\n", strings.Join(names[reason], "`, `"), cell(reason))
-	}
+	rows.write(w)
 }
 
 func code(s, ifEmpty string) string {
