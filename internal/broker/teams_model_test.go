@@ -70,6 +70,17 @@ func (t modelTopic) measure(name string) topicMeasures {
 
 func (t modelTopic) segmentBytes() float64 { return t.number("segment.bytes", strconv.Itoa(2*mib)) }
 
+// totals sums the topics of a team, but for one.
+func (m teamModel) totals(team, except string) (partitions, bytes float64) {
+	for name, t := range m.topics {
+		if name != except && modelTeamOf(name) == team {
+			partitions += t.measure(name).partitions
+			bytes += t.measure(name).bytes
+		}
+	}
+	return partitions, bytes
+}
+
 // brokenBy returns the limits that a topic's change would take it or its team further beyond.
 func (m teamModel) brokenBy(name string, next modelTopic) (broken []string) {
 	team := modelTeamOf(name)
@@ -85,13 +96,7 @@ func (m teamModel) brokenBy(name string, next modelTopic) (broken []string) {
 
 	old, exists := m.topics[name]
 	before, after := old.measure(name), next.measure(name)
-	var otherPartitions, otherBytes float64
-	for other, t := range m.topics {
-		if other != name && modelTeamOf(other) == team {
-			otherPartitions += t.measure(other).partitions
-			otherBytes += t.measure(other).bytes
-		}
-	}
+	otherPartitions, otherBytes := m.totals(team, name)
 
 	check("min.replicas", func(limit float64) bool {
 		for p, factor := range next.factors {

@@ -36,7 +36,7 @@ type teamRun struct {
 	admin    *kadm.Client
 	model    teamModel
 	action   string
-	verdicts map[string]int // by action and "admitted" or "rejected", and by the limit that was broken
+	verdicts map[string]int // by action, and "admitted" or the limit that was broken
 	groups   int
 }
 
@@ -45,6 +45,8 @@ func startTeamRun(t *testing.T) *teamRun {
 		"log.segment.bytes": strconv.Itoa(2 * mib), "num.partitions": "2", "default.replication.factor": "2",
 		"group.coordinator.rebalance.protocols": "classic,share,streams", "offsets.topic.num.partitions": "1",
 		"group.streams.initial.rebalance.delay.ms": "0",
+		// A controlled shutdown would wait for other leaders of the partitions with one replica.
+		"controlled.shutdown.enable": "false",
 	})
 	c.makeTopic("__source", 1)
 
@@ -65,29 +67,47 @@ func TestRandomRequestsAreRejectedExactlyIfTheyBreakALimit(t *testing.T) {
 		"AlterPartitionReassignments": r.reassign, mover.SubmitCommand: r.submitFactor,
 	}
 	names := slices.Sorted(maps.Keys(actions))
-	wanted := []string{"min.replicas", "max.partitions", "max.retention.ms", "max.total.partitions", "max.total.bytes", "segment.bytes"}
-	for _, name := range names {
-		wanted = append(wanted, name+" admitted", name+" rejected")
-	}
-	unseen := func(verdict string) bool { return r.verdicts[verdict] == 0 }
 
-	const leastSteps, mostSteps = 300, 3000
-	for step := 0; step < leastSteps || slices.ContainsFunc(wanted, unseen); step++ {
+	const leastSteps, mostSteps = 150, 5000
+	for step := 0; step < leastSteps || len(r.unexercised()) > 0; step++ {
 		if step == mostSteps {
-			t.Fatalf("verdicts after %d steps = %v, want each of %q", step, r.verdicts, wanted)
+			t.Fatalf("verdicts after %d steps = %v, want those of %v", step, r.verdicts, limitsByAction)
 		}
 		switch n := r.rng.IntN(10); {
 		case n < 2:
-			r.changeLimit()
+			r.changeLimits()
 		case n == 2 || len(r.model.topics) > 12:
 			r.deleteTopic()
 		}
 
 		r.action = pickOne(r.rng, names...)
+		if left := r.unexercised(); len(left) > 0 && r.rng.IntN(4) > 0 {
+			r.action = pickOne(r.rng, left...)
+		}
 		actions[r.action]()
 		r.checkStored()
 	}
-	t.Logf("verdicts: %v", r.verdicts)
+}
+
+// limitsByAction has the limits that each action can break. A run lasts until each of them has alone caused a rejection.
+var limitsByAction = map[string]string{
+	"CreateTopics":                "min.replicas max.partitions max.retention.ms max.total.partitions max.total.bytes segment.bytes",
+	"Metadata":                    "max.total.partitions",
+	"StreamsGroupHeartbeat":       "min.replicas",
+	"dead letters":                "max.total.partitions",
+	"CreatePartitions":            "max.partitions max.total.partitions max.total.bytes",
+	"AlterConfigs":                "max.retention.ms max.total.bytes segment.bytes",
+	"IncrementalAlterConfigs":     "max.retention.ms max.total.bytes segment.bytes",
+	"AlterPartitionReassignments": "min.replicas max.total.bytes",
+	mover.SubmitCommand:           "min.replicas max.total.bytes",
+}
+
+// unexercised returns the actions that have not had all of their verdicts.
+func (r *teamRun) unexercised() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(limitsByAction)), func(action string) bool {
+		unseen := func(verdict string) bool { return r.verdicts[action+" "+verdict] == 0 }
+		return !slices.ContainsFunc(strings.Fields("admitted "+limitsByAction[action]), unseen)
+	})
 }
 
 func pickOne[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
@@ -99,38 +119,57 @@ func (r *teamRun) check(err error) {
 	}
 }
 
-// setDefault sets a cluster default, or deletes it if value is nil, and waits until every broker applies that.
 func (r *teamRun) setDefault(key string, value *string) {
-	change := kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value}
-	if value == nil {
-		change.Op = kadm.DeleteConfig
+	r.setDefaults(map[string]*string{key: value})
+}
+
+// setDefaults sets cluster defaults, or deletes those that are nil, and waits until every broker applies that.
+func (r *teamRun) setDefaults(values map[string]*string) {
+	var changes []kadm.AlterConfig
+	for key, value := range values {
+		change := kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value}
+		if value == nil {
+			change.Op = kadm.DeleteConfig
+		}
+		changes = append(changes, change)
 	}
-	results, err := r.admin.AlterBrokerConfigs(r.t.Context(), []kadm.AlterConfig{change})
+	results, err := r.admin.AlterBrokerConfigs(r.t.Context(), changes)
 	r.check(err)
 	r.check(results[0].Err)
 
 	for _, b := range r.brokers {
-		until(r.t, key+" applies", func() bool {
-			entries := b.config.Load().Describe([]string{key})
-			return value == nil && len(entries) == 0 || value != nil && len(entries) == 1 && *entries[0].Value == *value
+		until(r.t, "the new defaults", func() bool {
+			applied := map[string]*string{}
+			for _, entry := range b.config.Load().Describe(slices.Collect(maps.Keys(values))) {
+				applied[entry.Name] = entry.Value
+			}
+			return !slices.ContainsFunc(changes, func(c kadm.AlterConfig) bool { return !reflect.DeepEqual(applied[c.Name], c.Value) })
 		})
 	}
 }
 
-func (r *teamRun) changeLimit() {
-	values := map[string][]int64{
-		"min.replicas": {2, 3}, "max.partitions": {1, 3, 5}, "max.retention.ms": {1000, 604800000},
-		"max.total.partitions": {0, 6, 12, 20}, "max.total.bytes": {0, 24 * mib, 48 * mib, 96 * mib},
+// changeLimits gives each team a few new limits. Its totals come close to what it has.
+func (r *teamRun) changeLimits() {
+	changes := map[string]*string{}
+	clear(r.model.limits)
+	for _, team := range []string{"a", "b", "default"} {
+		partitions, bytes := r.model.totals(team, "")
+		p, b := int64(partitions), int64(bytes)
+		values := map[string][]int64{
+			"min.replicas": {2, 3}, "max.partitions": {1, 3, 5}, "max.retention.ms": {1000, 604800000},
+			"max.total.partitions": {0, p, p + 1, p + 4}, "max.total.bytes": {b / 2, b, b + 4*mib, b + 16*mib},
+		}
+
+		for _, property := range slices.Sorted(maps.Keys(values)) {
+			key := "team." + team + "." + property
+			changes[key] = nil
+			if r.rng.IntN(4) == 0 || property == "max.total.bytes" && r.rng.IntN(2) == 0 {
+				r.model.limits[key] = pickOne(r.rng, values[property]...)
+				changes[key] = new(fmt.Sprint(r.model.limits[key]))
+			}
+		}
 	}
-	property := pickOne(r.rng, slices.Sorted(maps.Keys(values))...)
-	key := "team." + pickOne(r.rng, "a", "b", "default") + "." + property
-	if r.rng.IntN(5) < 2 {
-		delete(r.model.limits, key)
-		r.setDefault(key, nil)
-		return
-	}
-	r.model.limits[key] = pickOne(r.rng, values[property]...)
-	r.setDefault(key, new(fmt.Sprint(r.model.limits[key])))
+	r.setDefaults(changes)
 }
 
 // existing returns up to n different topics.
@@ -147,7 +186,7 @@ func (r *teamRun) newName() string {
 func (r *teamRun) randomConfigs() map[string]string {
 	configs := map[string]string{
 		"retention.ms":    pickOne(r.rng, "", "", "1000", "1000", "1001", "-1"),
-		"retention.bytes": pickOne(r.rng, "", "-1", "0", "1048576", "2097152", "2097152", "10485760"),
+		"retention.bytes": pickOne(r.rng, "", "-1", "0", "0", "1048576", "1048576", "2097152", "2097152", "10485760"),
 		"segment.bytes":   pickOne(r.rng, "", "", "", "", "", "", "1048576", "4194304", "1048575", "4096"),
 		"cleanup.policy":  pickOne(r.rng, "", "", "", "", "delete", "compact", "compact,delete"),
 	}
@@ -175,9 +214,8 @@ func (r *teamRun) judge(m teamModel, topic string, next modelTopic, err error) {
 		r.verdicts[r.action+" admitted"]++
 		return
 	}
-	r.verdicts[r.action+" rejected"]++
-	for _, limit := range broken {
-		r.verdicts[limit]++
+	if len(broken) == 1 && !strings.Contains(err.Error(), "needs a retention.bytes") { // which takes no total
+		r.verdicts[r.action+" "+broken[0]]++
 	}
 }
 
