@@ -47,15 +47,18 @@ func BenchmarkCreateTopicOfATeam(b *testing.B) {
 		check(created.Error())
 	}
 
-	elapsed := map[string]time.Duration{} // by prefix
+	elapsed, cpu := map[string]time.Duration{}, map[string]time.Duration{} // by prefix
 	for i := 0; b.Loop(); i++ {
 		for _, prefix := range []string{"team0", "other"} {
-			began := time.Now()
+			began, cpuBefore := time.Now(), processCPU(b)
 			_, err := admin.CreateTopic(b.Context(), 1, 1, configs, fmt.Sprint(prefix, ".new", i))
 			check(err)
 			elapsed[prefix] += time.Since(began)
+			cpu[prefix] += processCPU(b) - cpuBefore
 		}
 	}
 	b.ReportMetric(1000*elapsed["team0"].Seconds()/float64(b.N), "team-ms/op")
 	b.ReportMetric(1000*elapsed["other"].Seconds()/float64(b.N), "no-team-ms/op")
+	b.ReportMetric(1000*cpu["team0"].Seconds()/float64(b.N), "team-cpu-ms/op")
+	b.ReportMetric(1000*cpu["other"].Seconds()/float64(b.N), "no-team-cpu-ms/op")
 }

@@ -13,6 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// processCPU returns the CPU time that this process has used.
+func processCPU(b *testing.B) time.Duration {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
 // BenchmarkCreateAndDeleteTopic reports the CPU time of the broker, its embedded
 // ZooKeeper and the client, which should not grow with the number of topics.
 func BenchmarkCreateAndDeleteTopic(b *testing.B) {
@@ -23,11 +32,6 @@ func BenchmarkCreateAndDeleteTopic(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-			}
-			cpu := func() time.Duration {
-				var u syscall.Rusage
-				check(syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-				return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 			}
 			c, err := config.NewBroker(map[string]string{"log.dirs": b.TempDir(), "keeper.dir": b.TempDir(), "keeper.listen": "", "listeners": "PLAINTEXT://127.0.0.1:0"})
 			check(err)
@@ -47,7 +51,7 @@ func BenchmarkCreateAndDeleteTopic(b *testing.B) {
 				check(err)
 				check(created.Error())
 			}
-			before := cpu()
+			before := processCPU(b)
 			for i := 0; b.Loop(); i++ {
 				name := fmt.Sprint("new.", i)
 				_, err := admin.CreateTopic(b.Context(), 1, 1, nil, name)
@@ -55,7 +59,7 @@ func BenchmarkCreateAndDeleteTopic(b *testing.B) {
 				_, err = admin.DeleteTopic(b.Context(), name)
 				check(err)
 			}
-			b.ReportMetric(float64((cpu()-before).Microseconds())/float64(b.N), "cpu-µs/op")
+			b.ReportMetric(float64((processCPU(b)-before).Microseconds())/float64(b.N), "cpu-µs/op")
 		})
 	}
 }
