@@ -60,11 +60,7 @@ await step("a tab whose node has stopped shows no old verdict, and names the oth
   await see(".stats", "2 of 3");
   process.kill(Number(setting("NODE_1_PID")), "SIGKILL");
   await see(".empty", "unreachable");
-  await see(
-    ".notice",
-    "The state of the cluster is unknown",
-    `open it on another of them: ${setting("BOOTSTRAP").split(":")[0]}.`,
-  );
+  await see(".notice", "The state of the cluster is unknown", "open it on another of them: 127.0.0.2.");
   assert.doesNotMatch(await text(), /2 of 3|degraded|healthy/);
   await checkLayout("node-stopped");
 });
