@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"barnabas/test/support/fixture"
+
+	"github.com/prometheus/procfs"
 )
 
 // BenchmarkTeamsList times the command with 50 teams of 200 topics each.
@@ -31,9 +33,18 @@ func BenchmarkTeamsList(b *testing.B) {
 	c.Run("configs alter --broker-defaults --add-config " + strings.Join(keys, ","))
 	c.Await("teams list", "t49 t49. - 200")
 
+	brokerSeconds := func() float64 {
+		process, err := procfs.NewProc(c.Nodes[0].PID())
+		fixture.Check(b, err)
+		stat, err := process.Stat()
+		fixture.Check(b, err)
+		return stat.CPUTime()
+	}
+	before := brokerSeconds()
 	for b.Loop() {
 		if output := c.Output("teams list"); strings.Count(output, "GiB")+strings.Count(output, "MiB") != teams {
 			b.Fatalf("teams list printed this, want the reserved bytes of %d teams:\n%s", teams, output)
 		}
 	}
+	b.ReportMetric((brokerSeconds()-before)/float64(b.N), "broker-cpu-s/op")
 }
