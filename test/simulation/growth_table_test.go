@@ -106,6 +106,7 @@ var growthTable = []operation{
 
 	browsing("/api/session", growth{}),
 	browsing("/api/rights", growth{requests: "B", bytes: "B"}),
+	browsing("/api/hosts", growth{requests: "B", bytes: "B"}),
 	browsing("/api/overview", growth{requests: "B", bytes: "B T P"}),
 	browsing("/api/verdict", growth{requests: "B", bytes: "B"}),
 	browsing("/api/clients", growth{requests: "B", bytes: "B² G M"}),
