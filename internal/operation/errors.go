@@ -58,5 +58,24 @@ func WithoutMessage(err error) error {
 	return err
 }
 
+// PartialError is the failure of a change after a part of it was made.
+type PartialError struct {
+	Done string // sentences that name that part
+	Err  error
+}
+
+func (e *PartialError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the failure.
+func (e *PartialError) Unwrap() error { return e.Err }
+
+// Partly marks an error as one that followed a part of its change. It returns nil for nil.
+func Partly(done string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &PartialError{Done: done, Err: err}
+}
+
 // LacksAPI reports whether a broker does not have the API that was called.
 func LacksAPI(err error) bool { return command.LacksAPI(err) }

@@ -3,7 +3,6 @@ package ui
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"strings"
 
 	"barnabas/internal/operation"
@@ -91,6 +90,27 @@ func (a aclRow) parse() (acl.Binding, error) {
 	}, nil
 }
 
+// checkEffective rejects an ACL that brokers would store, but that does not mean what it seems to.
+func checkEffective(b acl.Binding) error {
+	name, op := b.Pattern.Name, b.Entry.Operation
+	_, principal, _ := strings.Cut(b.Entry.Principal, ":")
+	switch mistake := acl.PrincipalMistake(b.Entry.Principal); {
+	case mistake != "":
+		return invalid("Check the principal: %s.", mistake)
+	case principal == "":
+		return invalid("The principal has no name.")
+	case strings.TrimSpace(name) == "":
+		return invalid("The resource has no name.")
+	case strings.Contains(name, acl.Wildcard) && (name != acl.Wildcard || b.Pattern.Type == acl.Prefixed):
+		return invalid("* is not a wildcard in %s. An ACL is for one name, for a prefix, or for all.", name)
+	case !acl.HostCanMatch(b.Entry.Host):
+		return invalid("The host %s matches no client. Use one IP address; write IPv6 as in 0:0:0:0:0:0:0:1.", b.Entry.Host)
+	case op != acl.All && !b.Pattern.Resource.Operations().Has(op):
+		return invalid("A resource of type %s has no operation %s.", b.Pattern.Resource, op)
+	}
+	return nil
+}
+
 // createACL adds an ACL for each of the operations, which commas separate.
 func createACL(r *request, in aclRow) (string, error) {
 	var bindings []acl.Binding
@@ -98,7 +118,7 @@ func createACL(r *request, in aclRow) (string, error) {
 		one := in
 		one.Operation = op
 		binding, err := one.parse()
-		if err != nil {
+		if err := cmp.Or(err, checkEffective(binding)); err != nil {
 			return "", err
 		}
 		bindings = append(bindings, binding)
@@ -116,7 +136,7 @@ func createACL(r *request, in aclRow) (string, error) {
 	}
 	if err := cmp.Or(errs...); err != nil {
 		if len(added) > 0 {
-			err = operation.WithMessage(err, fmt.Sprintf("Only %s was added. %s", strings.Join(added, ", "), cli.ErrorText(err)))
+			err = operation.Partly("Only "+strings.Join(added, ", ")+" was added.", err)
 		}
 		return "", err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
@@ -48,6 +49,9 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 		}
 		log.Info("web UI write", "action", r.http.URL.Path, "resource", in.resource(), "remote", r.http.RemoteAddr, "succeeded", succeeded)
 
+		if err != nil && !errors.As(err, new(*failedChange)) {
+			err = &failedChange{error: err}
+		}
 		if message, ok := any(outcome).(string); ok {
 			return map[string]string{"message": message}, err
 		}
@@ -58,11 +62,34 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 // holdsState reports whether a topic is a coordinator's or a schema registry's.
 func holdsState(t topicMetadata) bool { return t.IsInternal || *t.Topic == wire.SchemasTopic }
 
-// writableTopic rejects the topics that hold state, which Kafka would let a client destroy.
-func (r *request) writableTopic(name string) (topicMetadata, error) {
-	t, err := r.topic(name)
+// topicTarget is a topic as a dialog has shown it. What is empty was not shown.
+type topicTarget struct {
+	target
+	TopicID         string
+	ShownPartitions int
+}
+
+func topicID(t topicMetadata) string { return fmt.Sprintf("%x", t.TopicID) }
+
+// shownTopic fails if a topic is no longer the one that was shown.
+func (r *request) shownTopic(shown topicTarget) (topicMetadata, error) {
+	t, err := r.topic(shown.Name)
+	switch {
+	case err != nil:
+		return t, unsent(err)
+	case shown.TopicID != "" && shown.TopicID != topicID(t):
+		return t, changedSincePreview("%s was deleted and created again", shown.Name)
+	case shown.ShownPartitions != 0 && shown.ShownPartitions != len(t.Partitions):
+		return t, changedSincePreview("%s has got more partitions", shown.Name)
+	}
+	return t, nil
+}
+
+// writableTopic also rejects the topics that hold state, which Kafka would let a client destroy.
+func (r *request) writableTopic(shown topicTarget) (topicMetadata, error) {
+	t, err := r.shownTopic(shown)
 	if err == nil && holdsState(t) {
-		err = invalid("%s is an internal topic, which the UI does not change.", name)
+		err = invalid("%s is an internal topic, which the UI does not change.", shown.Name)
 	}
 	return t, err
 }
@@ -102,12 +129,12 @@ func createTopic(r *request, in topicCreation) (string, error) {
 
 // topicDeletion names a topic to delete or to empty.
 type topicDeletion struct {
-	target
+	topicTarget
 	WithoutBackup bool
 }
 
 func emptyTopic(r *request, in topicDeletion) (string, error) {
-	t, err := r.writableTopic(in.Name)
+	t, err := r.writableTopic(in.topicTarget)
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
 	}
@@ -117,7 +144,7 @@ func emptyTopic(r *request, in topicDeletion) (string, error) {
 		}
 	}
 	emptied, err := topics.Empty(r.ctx, r.kafka, topics.Backup{Skip: in.WithoutBackup}, in.Name)
-	if errors.Is(err, kerr.PolicyViolation) {
+	if errors.Is(err, kerr.PolicyViolation) && !errors.As(err, new(*operation.PartialError)) {
 		err = invalid("%s", topics.ExplainPolicyViolation(in.Name))
 	}
 	if emptied.Caveat != "" {
@@ -127,7 +154,7 @@ func emptyTopic(r *request, in topicDeletion) (string, error) {
 }
 
 func deleteTopic(r *request, in topicDeletion) (string, error) {
-	_, err := r.writableTopic(in.Name)
+	_, err := r.writableTopic(in.topicTarget)
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
 	}
@@ -136,7 +163,7 @@ func deleteTopic(r *request, in topicDeletion) (string, error) {
 }
 
 type newRecord struct {
-	target
+	topicTarget
 	Partition  *int32 // nil partitions by key, as Java's producer does
 	Key, Value []byte
 	Headers    []kgo.RecordHeader
@@ -146,7 +173,7 @@ type newRecord struct {
 }
 
 func produce(r *request, in newRecord) (string, error) {
-	t, err := r.writableTopic(in.Name)
+	t, err := r.writableTopic(in.topicTarget)
 	if err != nil {
 		return "", err
 	}
@@ -157,7 +184,7 @@ func produce(r *request, in newRecord) (string, error) {
 		in.Value, err = r.encode(t, "value", in.Value, in.ValueMessage)
 	}
 	if err != nil {
-		return "", err
+		return "", unsent(err)
 	}
 
 	record := &kgo.Record{Topic: in.Name, Key: in.Key, Value: in.Value, Headers: in.Headers}
@@ -176,8 +203,9 @@ func produce(r *request, in newRecord) (string, error) {
 // send produces a record and sets its partition and offset. The options override the defaults.
 func (r *request) send(record *kgo.Record, opts ...kgo.Opt) error {
 	// A client of its own: a shared one would remember topics that were since
-	// recreated. Idempotence would need a cluster ACL on older brokers.
-	defaults := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RecordRetries(1),
+	// recreated. Idempotence would need a cluster ACL on older brokers, and without it
+	// the retry of a write whose response was lost would store the record twice.
+	defaults := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RecordRetries(0),
 		kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression())}
 	var reasons records.Reasons
 	watching, err := reasons.Watch(r.identity.kafkaOptions)

@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 
@@ -46,8 +47,20 @@ func getBalance(r *request) (any, error) {
 // replication factor for the topic Name.
 type movesRequest struct {
 	target
-	Action string
-	Factor int
+	Action    string
+	Factor    int
+	Previewed string // the scope of its preview
+}
+
+// scope returns a text that changes with what the moves are chosen from: the topic and its partitions, or
+// else the brokers. The moves themselves follow from sizes, and the controller plans them again as it goes.
+func (in movesRequest) scope(r *request) (string, error) {
+	if in.Action == "replication-factor" {
+		t, err := r.topic(in.Name)
+		return fmt.Sprint(topicID(t), " ", len(t.Partitions)), err
+	}
+	brokers, err := r.admin.ListBrokers(r.ctx)
+	return fmt.Sprint(brokers.NodeIDs()), err
 }
 
 func (in movesRequest) intent(r *request) (mover.Intent, error) {
@@ -90,24 +103,54 @@ func (in movesRequest) plan(r *request) (mover.Intent, *balance.Plan, error) {
 
 func getMovesPlan(r *request) (any, error) {
 	factor, _ := strconv.Atoi(r.query.Get("factor")) // 0 is rejected where it matters
-	_, plan, err := movesRequest{target{Name: r.query.Get("name")}, r.query.Get("action"), factor}.plan(r)
-	if err != nil {
+	in := movesRequest{target: target{Name: r.query.Get("name")}, Action: r.query.Get("action"), Factor: factor}
+	scope, errScope := in.scope(r)
+	_, plan, err := in.plan(r)
+	if err := cmp.Or(err, errScope); err != nil {
 		return nil, err
 	}
 	return map[string]any{"moves": firstMoves(plan.Moves), "logMoves": firstMoves(plan.LogMoves), "blocked": firstMoves(plan.Blocked),
-		"total": len(plan.Moves) + len(plan.LogMoves), "bytes": plan.Bytes}, nil
+		"total": len(plan.Moves) + len(plan.LogMoves), "bytes": plan.Bytes, "previewed": scope}, nil
 }
 
 func startMoves(r *request, in movesRequest) (string, error) {
 	intent, _, err := in.plan(r)
-	if err := cmp.Or(in.confirmed(), err); err != nil {
-		return "", err
+	scope, errScope := in.scope(r)
+	if err := cmp.Or(in.confirmed(), err, errScope); err != nil {
+		return "", unsent(err)
+	}
+	if in.Previewed != "" && in.Previewed != scope {
+		return "", changedSincePreview("The brokers or the topic have changed")
 	}
 	return "The controller has started the moves.", r.submit(intent, in.arguments()...)
 }
 
-func cancelMoves(r *request, _ target) (string, error) {
+type movesCancellation struct {
+	target
+	Intent mover.Intent // as the page has shown it
+}
+
+// cancelMoves fails if it would also stop moves that somebody has started since.
+func cancelMoves(r *request, in movesCancellation) (string, error) {
+	status, err := mover.Client{Kafka: r.kafka}.Status(r.ctx)
+	if err != nil {
+		return "", unsent(balanceError(err))
+	}
+	if status != nil && status.Intent != nil && asksForMore(status.Intent.Goal, in.Intent.Goal) {
+		return "", changedSincePreview("Other moves were started")
+	}
 	return "The controller is canceling the moves.", r.submit(mover.Intent{Cancel: true}, "rebalance", "cancel")
+}
+
+// asksForMore reports whether a goal has a part that an earlier one lacks. Parts that are finished leave a goal.
+func asksForMore(goal, earlier balance.Goal) bool {
+	for topic, factor := range goal.Factors {
+		if earlier.Factors[topic] != factor {
+			return true
+		}
+	}
+	return goal.Balance && !earlier.Balance ||
+		len(balance.Without(goal.Remove, earlier.Remove)) > 0 || len(balance.Without(goal.Rebuild, earlier.Rebuild)) > 0
 }
 
 // submit hands an intent to the controller. The UI never drives moves itself, because it

@@ -93,9 +93,42 @@ func convertUnit(kind, key, text string) (string, error) {
 }
 
 type configChange struct {
-	target
+	topicTarget
 	Kind, Key string
 	Value     *string // nil removes the override
+	Override  *previewed[string]
+}
+
+// overrideSources are those of a config that is set on the resource itself.
+var overrideSources = map[kmsg.ConfigResourceType]kmsg.ConfigSource{
+	kmsg.ConfigResourceTypeTopic:       kmsg.ConfigSourceDynamicTopicConfig,
+	kmsg.ConfigResourceTypeBroker:      kmsg.ConfigSourceDynamicBrokerConfig,
+	kmsg.ConfigResourceTypeGroupConfig: kmsg.ConfigSourceGroupConfig,
+}
+
+// checkShownConfig fails if the topic or the override is no longer the one that the dialog has shown.
+func (r *request) checkShownConfig(kind kmsg.ConfigResourceType, in configChange) error {
+	if in.TopicID != "" {
+		if _, err := r.shownTopic(in.topicTarget); err != nil {
+			return err
+		}
+	}
+	if in.Override == nil {
+		return nil
+	}
+
+	values, err := configs.Read(r.ctx, r.kafka, configs.Resource{Type: kind, Name: in.Name})
+	if err != nil {
+		return unsent(err)
+	}
+	var current *string
+	if value := values[in.Key]; value.Source == overrideSources[kind] {
+		current = &value.Text
+	}
+	if in.Override.differsFrom(current) {
+		return changedSincePreview("%s has changed", in.Key)
+	}
+	return nil
 }
 
 func alterConfig(r *request, in configChange) (string, error) {
@@ -106,6 +139,10 @@ func alterConfig(r *request, in configChange) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if err := r.checkShownConfig(kind, in); err != nil {
+		return "", err
+	}
+
 	change := configs.Change{Remove: []string{in.Key}}
 	if in.Value != nil {
 		value, err := convertUnit(in.Kind, in.Key, *in.Value)

@@ -25,6 +25,8 @@
 //     deleted permanently.
 //  8. Kafka Connect gets a request only for a change, and only after a broker has said that
 //     the identity has Delete on the workers' group. It gets the UI's credentials, never a person's.
+//  9. An action that carries the state of its preview makes that change or none. Its error says
+//     that the change is not done, partly done or unknown, and "not done" is never a guess.
 //
 // Package [barnabas/internal/ui/signon] obtains ID tokens, and seals them for the browser.
 //

@@ -8,14 +8,14 @@ import (
 	"net/http"
 	"slices"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-var errCommittedSincePreview = &problem{http.StatusConflict, "The group has committed offsets since the preview.", "Open the preview again."}
+var errCommittedSincePreview = changedSincePreview("The group has committed offsets")
 
 // deletionImpact returns the impact of deleting a group's offsets in one topic, or in all for "".
 func (r *request) deletionImpact(name, topic string) (groups.Impact, error) {
@@ -51,7 +51,7 @@ func getDeletionPlan(r *request) (any, error) {
 
 type groupDeletion struct {
 	target
-	Previewed string // impactView.Old; empty if the preview had none
+	Previewed *string // impactView.Old; nil if the preview could not read the offsets
 }
 
 // deleteGroup fails if the previewed offsets are no longer the way back.
@@ -61,12 +61,12 @@ func deleteGroup(r *request, in groupDeletion) (string, error) {
 	}
 	errActive := invalid("%s has active members. Stop them first.", in.Name)
 
-	if in.Previewed != "" {
+	if in.Previewed != nil {
 		impact, err := r.deletionImpact(in.Name, "")
 		if err != nil {
-			return "", err
+			return "", unsent(err)
 		}
-		if oldOffsets(impact) != in.Previewed {
+		if oldOffsets(impact) != *in.Previewed {
 			// Another preview would not help while members commit.
 			if identity, _ := groups.Identify(r.ctx, r.kafka, in.Name); groups.IsActive(identity.State) {
 				return "", errActive
@@ -99,11 +99,11 @@ func deleteOffsets(r *request, in offsetDeletion) (string, error) {
 	impact, err := r.deletionImpact(in.Name, in.Topic)
 	switch {
 	case err != nil:
-		return "", err
+		return "", unsent(err)
 	case len(impact.Old) == 0:
 		return "", invalid("%s has no offsets in %s.", in.Name, in.Topic)
-	case oldOffsets(impact) != in.Previewed:
-		return "", &problem{http.StatusConflict, errCommittedSincePreview.Message, "Stop the members that read the topic, and open the preview again."}
+	case in.Previewed == nil || oldOffsets(impact) != *in.Previewed:
+		return "", &problem{http.StatusConflict, errCommittedSincePreview.Error(), "Stop the members that read the topic, and open the preview again."}
 	}
 
 	if impact.IsShare {
@@ -143,6 +143,5 @@ func (r *request) deleteCommits(topic string, impact groups.Impact) error {
 	case len(impact.Old):
 		return failed[partitions[0]]
 	}
-	message := fmt.Sprintf("The offsets of partitions %v remain, and the others were deleted. %s", partitions, cli.ErrorText(failed[partitions[0]]))
-	return &problem{http.StatusBadGateway, message, "Save the old offsets before you close this."}
+	return operation.Partly(fmt.Sprintf("The offsets of partitions %v remain, and the others were deleted.", partitions), failed[partitions[0]])
 }

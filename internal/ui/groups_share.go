@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"slices"
 
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -33,7 +35,28 @@ func getShareGroup(r *request) (any, error) {
 		DeadLetterTopic string            `json:"deadLetterTopic"`
 		Rights          rights            `json:"rights"`
 		TopicRights     map[string]rights `json:"topicRights"`
-	}{g, g.Records.DeadLetterTopic, groupRights(g.Described.AuthorizedOperations), r.rightsOfTopics(described)}, nil
+		ReplayDenial    string            `json:"replayDenial"`
+	}{g, g.Records.DeadLetterTopic, groupRights(g.Described.AuthorizedOperations), r.rightsOfTopics(described), r.replayDenial(g)}, nil
+}
+
+// replayDenial names the right on the letters, or on the progress of their replays, that is known to be missing.
+// It asks only after a count has failed, since that may have been denied or have met an outage.
+func (r *request) replayDenial(g groups.ShareReport) string {
+	counts := g.Records
+	if !r.server.options.AllowWrites || counts.DeadLetterTopic == "" || counts.ToReplay != groups.Unknown {
+		return ""
+	}
+
+	r, cancel := r.detail()
+	defer cancel()
+	if counts.DeadLettered == groups.Unknown {
+		if isDenial(acls.CheckTopics(r.ctx, r.kafka, acl.Read, counts.DeadLetterTopic)) {
+			return "This needs Read on the topic " + counts.DeadLetterTopic + "."
+		}
+	} else if _, err := groups.FetchCommitted(r.ctx, r.kafka, groups.ReplayGroup(g.Group)); isDenial(err) {
+		return "This needs Read on the group " + groups.ReplayGroup(g.Group) + "."
+	}
+	return ""
 }
 
 func (r *request) existingShareGroup(name string) (groups.ShareReport, error) {

@@ -120,7 +120,9 @@ func (r *request) commitToZooKeeper(group string, offsets kadm.Offsets) error {
 	if err != nil {
 		return err
 	}
-	return r.withZooKeeper(func(zk *ensemble) error {
+
+	// The offsets are written one by one, after those in Kafka.
+	err = r.withZooKeeper(func(zk *ensemble) error {
 		for _, o := range offsets.Sorted() {
 			path, data := zk.path(znode.ConsumerOffsetPath(group, o.Topic, o.Partition)), znode.EncodeConsumerOffset(o.At)
 			_, err := zk.Set(r.ctx, path, data, zookeeper.AnyVersion)
@@ -133,4 +135,8 @@ func (r *request) commitToZooKeeper(group string, offsets kadm.Offsets) error {
 		}
 		return nil
 	})
+	if err != nil {
+		return &failedChange{err, unknownResult}
+	}
+	return nil
 }

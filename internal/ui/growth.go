@@ -9,7 +9,7 @@ import (
 )
 
 type topicGrowth struct {
-	target
+	topicTarget
 	Partitions int32
 }
 
@@ -26,7 +26,7 @@ type growthWarning struct {
 }
 
 func growTopic(r *request, in topicGrowth) (grownTopic, error) {
-	t, err := r.writableTopic(in.Name)
+	t, err := r.writableTopic(in.topicTarget)
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return grownTopic{}, err
 	}

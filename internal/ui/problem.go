@@ -36,6 +36,15 @@ func invalid(format string, args ...any) error {
 	return &problem{status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
 }
 
+// isDenial reports whether the brokers' ACLs have denied a request.
+func isDenial(err error) bool {
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+		err = shards.Errs[0].Err
+	}
+	code, fromBroker := errors.AsType[*kerr.Error](err)
+	return fromBroker && strings.HasSuffix(code.Message, "AUTHORIZATION_FAILED") || errors.Is(err, wire.ClusterAuthorizationFailed)
+}
+
 // explain classifies an error, and returns nil for nil.
 func explain(err error) *problem {
 	if p, ok := errors.AsType[*problem](err); ok || err == nil {
@@ -50,7 +59,7 @@ func explain(err error) *problem {
 	_, usage := errors.AsType[*cli.UsageError](err)
 	_, script := errors.AsType[*cli.ScriptError](err)
 	switch {
-	case fromBroker && strings.HasSuffix(code.Message, "AUTHORIZATION_FAILED"), errors.Is(err, wire.ClusterAuthorizationFailed):
+	case isDenial(err):
 		return &problem{http.StatusForbidden, text, "Grant the UI's principal access, or set other credentials with " + credentialsOption + ". " + aclHelp}
 	case fromBroker && strings.Contains(code.Message, "SASL"):
 		return &problem{http.StatusForbidden, text, "Check the mechanism and credentials in " + credentialsOption + "."}

@@ -22,9 +22,10 @@ func (r *request) integer(name string) (int64, error) {
 	return n, nil
 }
 
-// matches reports whether a name contains the search text, ignoring case.
+// matches reports whether a name contains the search text, ignoring case. A text in double quotes is the whole name.
 func (r *request) matches(name string) bool {
-	return strings.Contains(strings.ToLower(name), strings.ToLower(strings.TrimSpace(r.query.Get("q"))))
+	text := strings.TrimSpace(r.query.Get("q"))
+	return text == `"`+name+`"` || strings.Contains(strings.ToLower(name), strings.ToLower(text))
 }
 
 // sortColumn reads sort=COLUMN, or sort=-COLUMN for descending order.

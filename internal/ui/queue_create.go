@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ type queueForm struct {
 	target
 	Topic, Partitions, DeadLetterTopic string
 	Delay, Lock, Backoff, Attempts     string
+	Previewed                          string // the changesOf its plan
 }
 
 // inFormTerms replaces the command's options in a message with the form's fields.
@@ -101,6 +103,12 @@ func (r *request) sentence(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
+// changesOf returns a text that differs between two plans which change different things.
+func changesOf(s *queues.Setup) string {
+	exists := s.GroupExists != nil && *s.GroupExists
+	return fmt.Sprint(exists, s.CreatesTopic, s.CreatesLetters, s.EnablesLetters, s.Set, s.Remove)
+}
+
 // getQueuePlan is "barnabas share-groups create --dry-run".
 func getQueuePlan(r *request) (any, error) {
 	field := r.query.Get
@@ -115,6 +123,7 @@ func getQueuePlan(r *request) (any, error) {
 	return map[string]any{
 		"queue": r.queueOf(setup), "groupExists": setup.GroupExists, "set": setup.Set, "remove": array(setup.Remove),
 		"createsTopic": setup.CreatesTopic, "createsLetters": setup.CreatesLetters, "enablesLetters": setup.EnablesLetters,
+		"previewed": changesOf(setup),
 	}, nil
 }
 
@@ -127,13 +136,14 @@ type createdQueue struct {
 func createQueue(r *request, form queueForm) (createdQueue, error) {
 	setup, err := r.planQueue(form)
 	if err != nil {
-		return createdQueue{}, err
+		return createdQueue{}, unsent(err)
+	}
+	if form.Previewed != "" && form.Previewed != changesOf(setup) {
+		return createdQueue{}, changedSincePreview("The group or its topics have changed")
 	}
 
 	if err := setup.Apply(r.ctx, r.kafka); err != nil {
-		incomplete := *explain(err)
-		incomplete.Message += " The setup is incomplete. Repeat it to finish it."
-		return createdQueue{}, &incomplete
+		return createdQueue{}, err
 	}
 	return createdQueue{"Set up queue " + form.Name + ".", r.queueOf(setup)}, nil
 }

@@ -24,9 +24,10 @@ type replayView struct {
 	ProgressGroup   string `json:"progressGroup"`
 
 	// Of a plan.
-	Resumed       bool     `json:"resumed"`
-	Compacted     []string `json:"compacted"`
-	IsolationRisk string   `json:"isolationRisk"`
+	Resumed       bool          `json:"resumed"`
+	Compacted     []string      `json:"compacted"`
+	IsolationRisk string        `json:"isolationRisk"`
+	Extent        queues.Extent `json:"extent"`
 
 	// Of a replay that has ended early: why, and how many of its letters it has not passed.
 	Stopped   string `json:"stopped"`
@@ -38,7 +39,7 @@ func (v replayView) isComplete() bool { return v.Stopped == "" }
 func (r *request) viewReplay(replay *queues.Replay, outcome queues.Outcome) replayView {
 	return replayView{
 		Outcome: outcome, DeadLetterTopic: replay.DeadLetterTopic, ProgressGroup: groups.ReplayGroup(replay.Group),
-		Resumed: replay.Resumed, Compacted: array(replay.Compacted), IsolationRisk: r.sentence(replay.IsolationRisk),
+		Resumed: replay.Resumed, Compacted: array(replay.Compacted), IsolationRisk: r.sentence(replay.IsolationRisk), Extent: replay.Extent(),
 	}
 }
 
@@ -48,8 +49,11 @@ func (r *request) replayClient() (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat(r.identity.kafkaOptions, queues.ClientOptions())...)
 }
 
-func (r *request) planReplay(ctx context.Context, k *kgo.Client, group string) (*queues.Replay, error) {
-	replay, err := queues.PlanReplay(ctx, k, group, replayStepTime)
+func (r *request) planReplay(ctx context.Context, k *kgo.Client, group string, within *queues.Extent) (*queues.Replay, error) {
+	replay, err := queues.PlanReplay(ctx, k, group, within, replayStepTime)
+	if errors.Is(err, queues.ErrExtentChanged) {
+		return nil, changedSincePreview("Dead letters were replayed or removed")
+	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return nil, &problem{http.StatusGatewayTimeout, "The dead letters could not be counted in time, so nothing was sent.",
 			"If the cluster is healthy, they are too many for the UI. This has no time limit: " + r.commandLine("share-groups", "replay", "--group="+group)}
@@ -65,16 +69,21 @@ func getReplayPlan(r *request) (any, error) {
 	}
 	defer k.Close()
 
-	replay, err := r.planReplay(r.ctx, k, r.query.Get("name"))
+	replay, err := r.planReplay(r.ctx, k, r.query.Get("name"), nil)
 	if err != nil {
 		return nil, err
 	}
 	return r.viewReplay(replay, replay.Expected), nil
 }
 
+type replayRequest struct {
+	target
+	Extent *queues.Extent // of the preview
+}
+
 // replayLetters replays for as long as its request lasts. The group that holds the progress admits
 // one member, so a second replay sends nothing, whether it comes from a UI or from the command.
-func replayLetters(r *request, in target) (replayView, error) {
+func replayLetters(r *request, in replayRequest) (replayView, error) {
 	if !r.server.bulk.TryTake() {
 		return replayView{}, errBusy
 	}
@@ -91,9 +100,9 @@ func replayLetters(r *request, in target) (replayView, error) {
 	defer stop()
 	defer context.AfterFunc(r.kafka.Context(), stop)()
 
-	replay, err := r.planReplay(ctx, k, in.Name)
+	replay, err := r.planReplay(ctx, k, in.Name, in.Extent)
 	if err != nil {
-		return replayView{}, err
+		return replayView{}, unsent(err)
 	}
 	if len(replay.Compacted) > 0 && in.confirmed() != nil {
 		return replayView{}, invalid("Nothing was sent, because a replay can replace newer records in %s. Type the name %q to confirm.",
@@ -106,6 +115,10 @@ func replayLetters(r *request, in target) (replayView, error) {
 	if errors.Is(err, queues.ErrReplayRunning) {
 		return replayView{}, &problem{http.StatusConflict, "Nothing was sent, because another replay is running.",
 			"A consumer in group " + groups.ReplayGroup(in.Name) + " has the same effect, and so has a replay that was killed in the last minute."}
+	}
+
+	if isDenial(err) && passed(done) == 0 {
+		return replayView{}, err
 	}
 
 	view := r.viewReplay(replay, done)

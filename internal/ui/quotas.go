@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -40,7 +41,7 @@ func getQuotas(r *request) (any, error) {
 	var rows []quotaRow
 	for _, q := range found {
 		parts := quotaEntity(q.Entity.Names())
-		if entity := parts.String(); r.matches(entity) {
+		if entity := parts.String(); r.matches(entity) || slices.ContainsFunc(strings.Split(entity, ", "), r.matches) {
 			for key, limit := range q.Limits {
 				rows = append(rows, quotaRow{entity, parts, key, limit})
 			}
@@ -54,11 +55,41 @@ type quotaChange struct {
 	Parts quotaEntity
 	Key   string
 	Value *float64 // nil removes the quota
+	Limit *previewed[float64]
 }
 
 func (q quotaChange) resource() string { return q.Parts.String() }
 
+// checkShownQuota fails if a change would replace a limit that its dialog has not shown.
+func (r *request) checkShownQuota(in quotaChange) error {
+	if in.Limit == nil {
+		return nil
+	}
+	found, err := quotas.Find(r.ctx, r.kafka, quotas.Filter{})
+	if err != nil {
+		return unsent(err)
+	}
+
+	var current *float64
+	for _, q := range found {
+		if limit, isSet := q.Limits[in.Key]; isSet && quotaEntity(q.Entity.Names()).String() == in.Parts.String() {
+			current = &limit
+		}
+	}
+	switch {
+	case !in.Limit.differsFrom(current):
+		return nil
+	case in.Limit.Value == nil:
+		return &problem{http.StatusConflict, in.Parts.String() + " already has " + in.Key + ".", "Edit it in the list."}
+	}
+	return changedSincePreview("%s has changed", in.Key)
+}
+
 func alterQuota(r *request, in quotaChange) (string, error) {
+	if err := r.checkShownQuota(in); err != nil {
+		return "", err
+	}
+
 	var change quotas.Change
 	for kind, name := range in.Parts {
 		change.Entity = append(change.Entity, quotas.Part{Type: kind, Name: name})

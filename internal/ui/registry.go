@@ -3,8 +3,10 @@ package ui
 import (
 	"errors"
 	"net/http"
+	"regexp"
 	"time"
 
+	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
 	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/tool/cli"
@@ -95,8 +97,18 @@ func registryProblem(err error) error {
 		// Not 401, which would ask for the UI's token again.
 		return &problem{http.StatusForbidden, "The schema registry denied the request: " + err.Error(),
 			"Check the UI's ACLs, or set basic.auth.user.info in --command-config or ui.command.config."}
+	case response.ErrorCode == int(catalog.ReferenceExists): // its message has the key of a record in _schemas
+		return invalid("Another schema has a reference to a version that this would delete. Delete that schema first.")
 	case response.StatusCode == http.StatusNotFound:
 		return &problem{http.StatusNotFound, err.Error(), "The Schemas page lists the subjects."}
 	}
-	return invalid("%v", err)
+	return invalid("%s", withoutRequests(err.Error()))
+}
+
+// settingRequest is how the cluster's own registry tells a program to change a setting of a subject.
+var settingRequest = regexp.MustCompile(`(?:,| with) PUT /config/.+ \{"(\w+)":"?(\w+)"?\}`)
+
+// withoutRequests rewords a registry's advice for a person.
+func withoutRequests(message string) string {
+	return settingRequest.ReplaceAllString(message, ": set the subject's $1 to $2, through the registry's API.")
 }

@@ -7,8 +7,10 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/timespec"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -96,17 +98,34 @@ func (r *request) resetTarget() (to groups.Target, err error) {
 	return to, nil
 }
 
-// resetScope returns the partitions that the query names, or else those with a commit.
-func (r *request) resetScope(committed kadm.OffsetResponses) (kadm.TopicsSet, error) {
+// resetScope returns the partitions that the query names, or else those of the topics with a commit.
+func (r *request) resetScope(committed kadm.OffsetResponses, to groups.Target) (kadm.TopicsSet, error) {
 	text := r.query.Get("topic")
 	if text == "" {
-		return groups.CommittedPartitions(committed), nil
+		set := groups.CommittedPartitions(committed)
+		if len(set) == 0 || to.Kind == groups.ShiftBy { // only a commit can be shifted
+			return set, nil
+		}
+
+		// A partition that was added later has no commit, and would keep its backlog.
+		listed, err := r.admin.ListTopicsWithInternal(r.ctx, set.Topics()...)
+		set.Merge(listed.TopicsSet())
+		return set, err
 	}
+
 	scope, ok := groups.ParseScope(text)
 	if !ok {
 		return nil, invalid("topic=%s: expected a name, or one with partitions such as orders:0,2.", text)
 	}
 	return scope.Resolve(r.ctx, r.kafka)
+}
+
+// checkResetRights keeps a coordinator from moving a group in the topics that the client may read, and in no others.
+func (r *request) checkResetRights(kind string, set kadm.TopicsSet) error {
+	if kind == zookeeperGroup {
+		return nil
+	}
+	return acls.CheckTopics(r.ctx, r.kafka, acl.Read, set.Topics()...)
 }
 
 // getResetPlan is the dry run of consumer-groups --reset-offsets.
@@ -126,8 +145,11 @@ func getResetPlan(r *request) (any, error) {
 		committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: id.topic, Partition: id.partition, At: at}})
 	}
 
-	set, err := r.resetScope(committed)
+	set, err := r.resetScope(committed, to)
 	if err != nil {
+		return nil, err
+	}
+	if err := r.checkResetRights(kind, set); err != nil {
 		return nil, err
 	}
 	planned, err := groups.PlanReset(r.ctx, r.kafka, set, committed, to)
@@ -165,16 +187,19 @@ func resetOffsets(r *request, in offsetReset) (string, error) {
 
 	current, err := r.resettable(in.Kind, in.Name)
 	if err != nil {
-		return "", err
+		return "", unsent(err)
 	}
 
 	var offsets kadm.Offsets
 	for _, c := range in.Changes {
 		offsets.AddOffset(c.Topic, c.Partition, c.Offset, -1)
 	}
+	if err := r.checkResetRights(in.Kind, offsets.TopicsSet()); err != nil {
+		return "", unsent(err)
+	}
 	meta, err := r.metadata(offsets.TopicsSet().Topics()...)
 	if err != nil {
-		return "", err
+		return "", unsent(err)
 	}
 	ends := r.offsets(latest, meta.Topics...)
 

@@ -2,6 +2,8 @@ package ui
 
 import (
 	"context"
+	"net/http"
+	"strings"
 	"time"
 
 	"barnabas/internal/operation/acls"
@@ -63,6 +65,42 @@ func (r *request) rightsOfTopics(names []string) map[string]rights {
 		found[*t.Topic] = topicRights(t)
 	}
 	return found
+}
+
+const (
+	queueRights  = "Read and AlterConfigs on the group, and Create and DescribeConfigs on the topic of the jobs and on the dead-letter topic"
+	replayRights = "Describe and DescribeConfigs on the group, Read on the dead-letter topic and on the group GROUP.replay, and Write on the topic of the jobs"
+)
+
+// neededRights are those of each change, by its path. A broker's denial names neither the operation nor the resource.
+var neededRights = map[string]string{
+	"/api/create-topic":   "Create on the topic or on the cluster",
+	"/api/grow-topic":     "Alter on the topic",
+	"/api/empty-topic":    "Delete on the topic",
+	"/api/delete-topic":   "Delete on the topic",
+	"/api/alter-config":   "AlterConfigs on the topic, on the group, or for a broker on the cluster",
+	"/api/produce":        "Write on the topic",
+	"/api/send-again":     "Read and Write on the topic",
+	"/api/reset-offsets":  "Read on the group and on its topics",
+	"/api/delete-group":   "Delete on the group",
+	"/api/delete-offsets": "Delete on the group, and Read on the topic",
+	"/api/queue-plan":     queueRights,
+	"/api/create-queue":   queueRights,
+	"/api/replay-plan":    replayRights,
+	"/api/replay":         replayRights,
+	"/api/create-acl":     "Alter on the cluster",
+	"/api/delete-acl":     "Alter on the cluster",
+	"/api/alter-user":     "Alter on the cluster",
+	"/api/alter-quota":    "AlterConfigs on the cluster",
+}
+
+// withNeededRights names the rights of a change that a broker has denied.
+func withNeededRights(p *problem, r *http.Request, err error) *problem {
+	needed, isChange := neededRights[r.URL.Path]
+	if !isChange || !isDenial(err) || strings.Contains(p.Message, "this needs") {
+		return p
+	}
+	return &problem{p.status, p.Message, "This needs " + needed + ". " + p.Hint}
 }
 
 // clusterRights are an identity's operations on the cluster. They are immutable.

@@ -69,6 +69,8 @@ type subjectView struct {
 	Inherits bool   `json:"inherits"`
 	Topic    string `json:"topic"` // whose ACLs apply
 	Rights   rights `json:"rights"`
+
+	RegisterDenial string `json:"registerDenial"`
 }
 
 // getSubject returns a version, by default the latest, and one to compare it with, by
@@ -108,6 +110,7 @@ func getSubject(r *request) (any, error) {
 	}
 	v.Inherits = isNotFound(client.Compatibility(r.ctx, name)[0].Err)
 	v.Topic, v.Rights = schema.TopicOfSubject(name), r.subjectRights(name)
+	v.RegisterDenial = r.registerDenial(client, name)
 
 	if against >= 0 {
 		v.Against, err = read(int(against))
@@ -153,6 +156,9 @@ func checkSchema(r *request) (any, error) {
 		return nil, registryProblem(err)
 	}
 	report.Compatible, report.Reasons = result.Is, array(result.Messages)
+	for i, reason := range report.Reasons {
+		report.Reasons[i] = withoutRequests(reason)
+	}
 
 	if same, err := client.LookupSchema(r.ctx, in.Name, in.schema()); err == nil {
 		report.Same = same.Version

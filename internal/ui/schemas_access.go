@@ -3,9 +3,11 @@ package ui
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
+	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
@@ -92,6 +94,18 @@ func (r *request) rejectAlias(client *sr.Client, subject string) error {
 		return invalid("%s is an alias of %s. Change that subject instead.", subject, config.Alias)
 	}
 	return nil
+}
+
+// registerDenial returns why the cluster's own registry would deny a new version, or "". Unlike the
+// rights on the subject's topic, that covers the topics which validate by the subject.
+func (r *request) registerDenial(client *sr.Client, subject string) string {
+	if !r.server.options.AllowWrites || r.identity.registry != nil {
+		return ""
+	}
+
+	var obstacles catalog.Obstacles
+	_ = client.Do(r.ctx, http.MethodGet, "/"+catalog.ObstaclesPath+"/"+url.PathEscape(subject), nil, &obstacles) // an older registry cannot say
+	return obstacles.Register
 }
 
 // subjectRights returns the person's rights on the topic of a subject that the registry has just

@@ -2,7 +2,10 @@ package ui
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -13,6 +16,7 @@ type schemaDraft struct {
 	Name, Text string
 	Format     sr.SchemaType
 	References []sr.SchemaReference
+	Latest     *previewed[int] // the version that the check has compared it with
 }
 
 func (d schemaDraft) resource() string { return d.Name }
@@ -24,10 +28,23 @@ func (d schemaDraft) schema() sr.Schema {
 func registerSchema(r *request, in schemaDraft) (string, error) {
 	client, err := r.openSubject(in.Name, acl.Write)
 	if err != nil {
-		return "", err
+		return "", unsent(err)
 	}
 	if err := r.rejectAlias(client, in.Name); err != nil {
-		return "", err
+		return "", unsent(err)
+	}
+	if in.Latest != nil {
+		versions, err := r.liveVersions(client, in.Name)
+		if err != nil {
+			return "", unsent(err)
+		}
+		var latest *int
+		if len(versions) > 0 {
+			latest = &versions[len(versions)-1]
+		}
+		if in.Latest.differsFrom(latest) {
+			return "", &problem{http.StatusConflict, "The subject has changed since the check.", "Check the schema again."}
+		}
 	}
 
 	const assigned = -1 // by the registry
@@ -46,7 +63,8 @@ func registerSchema(r *request, in schemaDraft) (string, error) {
 
 type compatibilityChange struct {
 	target
-	Level sr.CompatibilityLevel
+	Level     sr.CompatibilityLevel
+	Previewed string // the level that the dialog has shown, if any
 }
 
 func setCompatibility(r *request, in compatibilityChange) (string, error) {
@@ -55,25 +73,71 @@ func setCompatibility(r *request, in compatibilityChange) (string, error) {
 	}
 	client, err := r.openSubject(in.Name, acl.AlterConfigs)
 	if err != nil {
-		return "", err
+		return "", unsent(err)
+	}
+	if in.Previewed != "" {
+		current := client.Compatibility(sr.WithParams(r.ctx, sr.DefaultToGlobal), in.Name)[0]
+		if current.Err != nil {
+			return "", unsent(registryProblem(current.Err))
+		}
+		if current.Level.String() != in.Previewed {
+			return "", changedSincePreview("The level has become %s", current.Level)
+		}
 	}
 
 	result := client.SetCompatibility(r.ctx, sr.SetCompatibility{Level: in.Level}, in.Name)[0]
 	return fmt.Sprintf("The compatibility level of %s is %s.", in.Name, in.Level), registryProblem(result.Err)
 }
 
+// liveVersions returns a subject's versions in order, and none if it does not exist.
+func (r *request) liveVersions(client *sr.Client, subject string) ([]int, error) {
+	versions, err := client.SubjectVersions(r.ctx, subject)
+	if isNotFound(err) {
+		return nil, nil
+	}
+	slices.Sort(versions)
+	return versions, registryProblem(err)
+}
+
+// subjectPlan is what the deletion of a subject or of a version affects.
+type subjectPlan struct {
+	Versions []int  `json:"versions"`
+	Warning  string `json:"warning"` // about a topic that validates by the subject
+}
+
+func (r *request) planSubjectDeletion(client *sr.Client, subject string) (subjectPlan, error) {
+	versions, err := r.liveVersions(client, subject)
+
+	r, cancel := r.detail()
+	defer cancel()
+	return subjectPlan{array(versions), r.sentence(topics.SubjectDeletionWarning(r.ctx, r.kafka, subject))}, err
+}
+
+func getSubjectPlan(r *request) (any, error) {
+	client, err := r.registryClient()
+	if err != nil {
+		return nil, err
+	}
+	return r.planSubjectDeletion(client, r.query.Get("name"))
+}
+
+type subjectDeletion struct {
+	target
+	Previewed *subjectPlan
+}
+
 // deleteSubject soft-deletes all versions. The UI deletes none permanently, so records stay readable.
-func deleteSubject(r *request, in target) (string, error) {
+func deleteSubject(r *request, in subjectDeletion) (string, error) {
 	client, err := r.openToDelete(in)
 	if err != nil {
-		return "", err
+		return "", unsent(err)
 	}
 	_, err = client.DeleteSubject(r.ctx, in.Name, sr.SoftDelete)
 	return "Soft-deleted subject " + in.Name + ".", registryProblem(err)
 }
 
 type versionDeletion struct {
-	target
+	subjectDeletion
 	Version int
 }
 
@@ -89,16 +153,16 @@ func deleteVersion(r *request, in versionDeletion) (string, error) {
 	if in.Version < 1 {
 		return "", invalid("Name the version by its number.")
 	}
-	client, err := r.openToDelete(in.target)
+	client, err := r.openToDelete(in.subjectDeletion)
 	if err != nil {
-		return "", err
+		return "", unsent(err)
 	}
 
 	err = client.DeleteSchema(r.ctx, in.Name, in.Version, sr.SoftDelete)
 	return fmt.Sprintf("Soft-deleted version %d of %s.", in.Version, in.Name), registryProblem(err)
 }
 
-func (r *request) openToDelete(subject target) (*sr.Client, error) {
+func (r *request) openToDelete(subject subjectDeletion) (*sr.Client, error) {
 	if err := subject.confirmed(); err != nil {
 		return nil, err
 	}
@@ -106,5 +170,13 @@ func (r *request) openToDelete(subject target) (*sr.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client, r.rejectAlias(client, subject.Name)
+	if err := r.rejectAlias(client, subject.Name); err != nil || subject.Previewed == nil {
+		return client, err
+	}
+
+	plan, err := r.planSubjectDeletion(client, subject.Name)
+	if err == nil && (!slices.Equal(plan.Versions, subject.Previewed.Versions) || plan.Warning != subject.Previewed.Warning) {
+		err = changedSincePreview("The subject or its topic has changed")
+	}
+	return client, err
 }

@@ -17,7 +17,7 @@ const maxCopyBytes = 99 << 20
 
 // storedRecord names a record that the browser has shown.
 type storedRecord struct {
-	target
+	topicTarget
 	Partition, Offset *int64
 	// Time tells it from another record at that offset, after a truncation or in a recreated
 	// topic. It is a float because the browser rounds a timestamp that is no date.
@@ -27,7 +27,7 @@ type storedRecord struct {
 // sendAgain appends a copy of a record to its partition. The server reads the record itself, since
 // the browser has only its beginning, or its decoded text.
 func sendAgain(r *request, in storedRecord) (outcome string, err error) {
-	t, err := r.writableTopic(in.Name)
+	t, err := r.writableTopic(in.topicTarget)
 	switch {
 	case err != nil:
 		return "", err
@@ -41,7 +41,7 @@ func sendAgain(r *request, in storedRecord) (outcome string, err error) {
 	err = r.server.downloads.Do(r.ctx, func() error {
 		stored, err := r.readCommitted(in, t.Partitions[*in.Partition])
 		if err != nil {
-			return err
+			return unsent(err)
 		}
 		offset, err := r.sendCopy(stored)
 		outcome = fmt.Sprintf("Sent again to partition %d at offset %d.", stored.Partition, offset)
@@ -80,12 +80,5 @@ func (r *request) sendCopy(stored records.Record) (offset int64, err error) {
 			break
 		}
 	}
-
-	_, isExplained := errors.AsType[*problem](err)
-	if err == nil || isExplained || records.IsRejection(err, 0) {
-		return offset, err
-	}
-	p := *explain(err)
-	p.Hint = "The copy may have been stored. Look at the partition's newest records before you try again."
-	return offset, &p
+	return offset, err
 }

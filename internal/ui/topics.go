@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -29,7 +28,7 @@ type topicRow struct {
 }
 
 func newTopicRow(t topicMetadata, e evidence) *topicRow {
-	row := &topicRow{Name: *t.Topic, ID: fmt.Sprintf("%x", t.TopicID), Internal: holdsState(t), Rights: topicRights(t), meta: t}
+	row := &topicRow{Name: *t.Topic, ID: topicID(t), Internal: holdsState(t), Rights: topicRights(t), meta: t}
 	row.add(t, e)
 	for _, p := range topics.Partitions(t, e.moving) {
 		row.Replicas = max(row.Replicas, p.ReplicationFactor())

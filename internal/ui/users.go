@@ -79,10 +79,10 @@ func createUser(r *request, in userChange) (string, error) {
 func setPassword(r *request, in userChange) (string, error) {
 	existing, err := users.List(r.ctx, r.kafka, in.Name)
 	if err != nil {
-		return "", err
+		return "", unsent(err)
 	}
 	if len(existing) == 0 {
-		return createUser(r, in)
+		return "", changedSincePreview("The user %s was deleted", in.Name)
 	}
 	user := existing[0]
 	if in.Mechanism != "" {
@@ -123,7 +123,7 @@ func setPasswordAndRevoke(r *request, user users.User, password string) (string,
 	}
 	revoked, err := revocation.Apply(r.ctx, client)
 	if err != nil {
-		return "", fmt.Errorf("the password has changed, but %w", err)
+		return "", operation.Partly("The password has changed, but connections and tokens of the old one may remain.", err)
 	}
 	return withWarnings("Changed the password of "+user.Name+", and revoked the earlier ones.", revoked.Warnings(user.Name)), nil
 }

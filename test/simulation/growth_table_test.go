@@ -144,6 +144,7 @@ var growthTable = []operation{
 	browsing("/api/deletion-plan?name=paused", growth{bytes: "P"}),
 	browsing("/api/acls", growth{bytes: "A"}),
 	browsing("/api/quotas", growth{bytes: "U", zookeeper: "U"}),
+	browsing("/api/choices", growth{bytes: "B"}),
 	browsing("/api/users", growth{bytes: "U", zookeeper: "U"}),
 
 	// Each broker reads the reports of all others, and asks all for their clocks. One that starts reads all configs and ACLs.
@@ -185,5 +186,6 @@ var notMeasured = map[string]string{
 	"/api/connector":                 "needs a connector, and reads what the list reads",
 	"/api/download":                  "needs the topic's id from its plan, and reads a piece of a fixed size",
 	"/api/subject":                   "asks the schema registry",
+	"/api/subject-plan":              "asks the schema registry",
 	"/api/subjects":                  "asks the schema registry",
 }

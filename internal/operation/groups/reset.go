@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -195,12 +197,37 @@ func listAtTime(ctx context.Context, k *kgo.Client, millis int64, set kadm.Topic
 }
 
 // Commit sets the offsets of a consumer or streams group. The coordinator rejects it if the group has members.
+// If it takes only some of the offsets, the error is an [operation.PartialError].
 func Commit(ctx context.Context, k *kgo.Client, group string, offsets kadm.Offsets) error {
-	return kadm.NewClient(k).CommitAllOffsets(ctx, group, offsets)
+	results, err := kadm.NewClient(k).CommitOffsets(ctx, group, offsets)
+	if err != nil {
+		return err
+	}
+	return commitError(offsets, func(o kadm.Offset) error { return results[o.Topic][o.Partition].Err })
 }
 
 // CommitShare is Commit for a share group.
 func CommitShare(ctx context.Context, k *kgo.Client, group string, offsets kadm.Offsets) error {
 	results, err := kadm.NewClient(k).AlterShareGroupOffsets(ctx, group, offsets)
-	return cmp.Or(err, results.Error())
+	if err != nil {
+		return err
+	}
+	return commitError(offsets, func(o kadm.Offset) error { return results[o.Topic][o.Partition] })
+}
+
+// commitError returns the first failure among the results of a commit, with the partitions that have moved.
+func commitError(offsets kadm.Offsets, resultOf func(kadm.Offset) error) (failure error) {
+	var moved []string
+	for _, o := range offsets.Sorted() {
+		if err := resultOf(o); err != nil {
+			failure = cmp.Or(failure, err)
+		} else {
+			moved = append(moved, fmt.Sprintf("%s-%d", o.Topic, o.Partition))
+		}
+	}
+
+	if len(moved) == 0 {
+		return failure
+	}
+	return operation.Partly("Only the offsets of "+strings.Join(moved, ", ")+" were reset.", failure)
 }

@@ -9,11 +9,13 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -73,15 +75,50 @@ type Replay struct {
 
 	k          *kgo.Client
 	timeout    time.Duration // of each step
+	topicID    string        // of the dead-letter topic
 	ranges     []topics.Range
 	partitions map[string]int32 // of the group's topics; 0 for another topic that was looked up
 }
 
+// Extent is the letters of a plan. It lets another process replay exactly those.
+type Extent struct {
+	TopicID string         `json:"topicId"` // of the dead-letter topic
+	Ranges  []topics.Range `json:"ranges"`
+}
+
+// ErrExtentChanged means that letters of an Extent were replayed or removed, or that the group has another dead-letter topic.
+var ErrExtentChanged = errors.New("the dead letters are no longer those of the plan")
+
+// Extent returns the letters that Run would pass.
+func (r *Replay) Extent() Extent { return Extent{r.topicID, slices.Clone(r.ranges)} }
+
+// limit leaves out the letters that have arrived since an earlier plan.
+func (r *Replay) limit(earlier Extent) error {
+	if earlier.TopicID != r.topicID || len(earlier.Ranges) > len(r.ranges) {
+		return ErrExtentChanged
+	}
+
+	r.ranges = r.ranges[:len(earlier.Ranges)] // both are in order of partition
+	for i, planned := range earlier.Ranges {
+		r.ranges[i].End = min(r.ranges[i].End, planned.End)
+		if r.ranges[i] != planned {
+			return ErrExtentChanged
+		}
+	}
+	return nil
+}
+
 // PlanReplay reads the letters, and changes nothing. The client has the ClientOptions.
-func PlanReplay(ctx context.Context, k *kgo.Client, group string, timeout time.Duration) (*Replay, error) {
+// If within is not nil, the plan has only those letters.
+func PlanReplay(ctx context.Context, k *kgo.Client, group string, within *Extent, timeout time.Duration) (*Replay, error) {
 	r := &Replay{Group: group, Expected: newOutcome(), k: k, timeout: timeout}
 	if err := r.step(ctx, r.locate); err != nil {
 		return nil, err
+	}
+	if within != nil {
+		if err := r.limit(*within); err != nil {
+			return nil, err
+		}
 	}
 
 	err := r.scan(ctx, func(partition int32, letters []letter, _ int64) error {
@@ -97,6 +134,10 @@ func PlanReplay(ctx context.Context, k *kgo.Client, group string, timeout time.D
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(r.Expected.Sent)) {
+		// Otherwise the letters for the other topics would be sent, up to the first for this one.
+		if err := acls.CheckTopics(ctx, k, acl.Write, name); err != nil {
+			return nil, failed(err, "Cannot write to topic %s", name)
+		}
 		if values, err := configs.Read(ctx, k, topicResource(name)); err != nil || isCompacted(values) {
 			r.Compacted = append(r.Compacted, name)
 		}
@@ -137,9 +178,14 @@ func (r *Replay) locate(ctx context.Context) error {
 	if r.DeadLetterTopic == "" {
 		return reject(kerr.InvalidRequest, `Share group %s has no dead-letter topic. "barnabas share-groups create" gives it one.`, r.Group)
 	}
-	if _, err := describeTopic(ctx, r.k, r.DeadLetterTopic); errors.Is(err, kerr.UnknownTopicOrPartition) {
+	letters, err := describeTopic(ctx, r.k, r.DeadLetterTopic)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return reject(kerr.InvalidRequest, "The dead-letter topic %s does not exist.", r.DeadLetterTopic)
 	}
+	if err != nil {
+		return failed(err, "Cannot read topic %s", r.DeadLetterTopic)
+	}
+	r.topicID = letters.ID.String()
 
 	r.ranges, r.Resumed, err = r.unreplayed(ctx)
 	return err

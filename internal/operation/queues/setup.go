@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -79,6 +80,9 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 	s.Reconfigures = wasSetUp && len(s.Set)+len(s.Remove) > 0
 	for _, key := range s.Remove {
 		delete(s.group, key)
+	}
+	if isNew && wasSetUp {
+		s.warnings = append(s.warnings, s.inheritance())
 	}
 
 	if s.topic, err = readTopic(ctx, k, r.Topic); err != nil {
@@ -151,6 +155,18 @@ func (s *Setup) isNewGroup(ctx context.Context, k *kgo.Client) (bool, error) {
 	return false, nil
 }
 
+// inheritance is the warning for a queue whose name has had a setup. Deleting a group does not delete its configs.
+func (s *Setup) inheritance() string {
+	warning := "an earlier queue had this name. This one inherits its settings"
+	if _, isSet := s.Set[config.ShareDelayKey]; s.delay() > 0 && !isSet {
+		warning += ", with a delay of " + prose.Duration(s.delay())
+	}
+	if _, isSet := s.Set[groups.DeadLetterTopicKey]; !isSet {
+		warning += ", and any dead letters that it has left in topic " + s.deadLetterTopic()
+	}
+	return warning + "."
+}
+
 // readTopic returns nil for a topic that does not exist.
 func readTopic(ctx context.Context, k *kgo.Client, name string) (configs.Values, error) {
 	values, err := configs.Read(ctx, k, topicResource(name))
@@ -160,26 +176,40 @@ func readTopic(ctx context.Context, k *kgo.Client, name string) (configs.Values,
 	return values, failed(err, "Cannot use topic %s", name)
 }
 
-// Apply makes the changes. After a failure, a new setup makes the rest.
+// Apply makes the changes. After a failure, which may be an [operation.PartialError], a new setup makes the rest.
 func (s *Setup) Apply(ctx context.Context, k *kgo.Client) error {
 	const validateOnly = false
 	if err := s.createTopic(ctx, k, validateOnly); err != nil {
 		return err
 	}
+	var done []string
+	if s.CreatesTopic {
+		done = append(done, "Topic "+s.request.Topic+" was created.")
+	}
+	incomplete := func(err error) error {
+		if len(done) == 0 {
+			return err
+		}
+		return operation.Partly(strings.Join(done, " "), err)
+	}
+
 	err := retry(ctx, func() (err error) {
 		s.topic, err = configs.Read(ctx, k, topicResource(s.request.Topic))
 		return err
 	})
 	if err != nil {
-		return failed(err, "Cannot read the configs of topic %s", s.request.Topic)
+		return incomplete(failed(err, "Cannot read the configs of topic %s", s.request.Topic))
 	}
 
 	// The dead-letter topic comes first, or a running group's letters would wait for it.
 	if err := s.prepareLetters(ctx, k, validateOnly); err != nil {
-		return err
+		return incomplete(err)
+	}
+	if s.CreatesLetters || s.EnablesLetters {
+		done = append(done, "Topic "+s.deadLetterTopic()+" takes dead letters.")
 	}
 	if err := s.configureGroup(ctx, k, validateOnly); err != nil {
-		return err
+		return incomplete(err)
 	}
 
 	// The configs alone make the queue safe.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/operation"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -62,12 +64,19 @@ func Empty(ctx context.Context, k *kgo.Client, backup Backup, names ...string) (
 	}
 
 	results, err := DeleteRecords(ctx, k, backup, ends)
-	var uncommitted []string
+	var deleted, uncommitted []string
 	for _, r := range results {
 		err = cmp.Or(err, r.Err)
+		if r.Err == nil {
+			deleted = append(deleted, fmt.Sprintf("%s-%d", r.Topic, r.Partition))
+		}
 		if r.Err == nil && ends[r.Topic][r.Partition].At == Latest {
 			uncommitted = append(uncommitted, fmt.Sprintf("%s-%d", r.Topic, r.Partition))
 		}
+	}
+
+	if len(deleted) > 0 {
+		err = operation.Partly("Only the records of "+strings.Join(deleted, ", ")+" were deleted.", err)
 	}
 
 	emptied := Emptied{Results: results}

@@ -8,10 +8,13 @@ import (
 	"slices"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // AffectsValidation reports whether a change sets or removes a config of schema validation.
@@ -70,6 +73,28 @@ func (s SchemaCheck) latest(ctx context.Context, subject string) (*schema.Schema
 		return nil, errors.New("no broker serves a schema registry")
 	}
 	return registry.Latest(ctx, subject)
+}
+
+// SubjectDeletionWarning returns a warning if the topic that a subject is named after validates by it, or may. Otherwise it returns "".
+func SubjectDeletionWarning(ctx context.Context, k kmsg.Requestor, subject string) string {
+	topic := schema.TopicOfSubject(subject)
+	if topic == subject {
+		return ""
+	}
+
+	described := configs.DescribeMany(ctx, k, configs.Topics(topic), configs.Query{})[0]
+	switch {
+	case errors.Is(described.Err, kerr.UnknownTopicOrPartition), errors.Is(described.Err, kerr.InvalidTopicException):
+		return ""
+	case described.Err != nil:
+		return fmt.Sprintf("the configs of topic %s cannot be read. If it validates by this subject, it rejects the records of a deleted version.", topic)
+	}
+
+	rules := ConfigChange{Current: ConfigsOf(described.Values())}.RulesAfter()
+	if rules == nil || !slices.Contains(catalog.TopicSubjects(topic, rules), subject) {
+		return ""
+	}
+	return fmt.Sprintf("topic %s validates by this subject. Records of a deleted version can fail validation, and all do once no version is left.", topic)
 }
 
 // RulesAfter returns what a topic validates after the change, or nil.

@@ -78,12 +78,15 @@ func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revok
 		}
 	}
 
-	for _, name := range d.Mechanisms {
+	for i, name := range d.Mechanisms {
 		deletion := kadm.DeleteSCRAM{User: d.Name, Mechanism: mechanisms[name]}
 		results, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{deletion}, nil)
 		err = alterError(results[d.Name], err)
 		// A request that was retried finds the password gone, and the revocation is still due.
 		if err != nil && !errors.Is(err, kerr.ResourceNotFound) {
+			if i > 0 || len(d.ACLs) > 0 {
+				err = operation.Partly("The user has lost the ACLs that allowed it, but may still have a password.", err)
+			}
 			return revoked, err
 		}
 	}
@@ -93,7 +96,8 @@ func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revok
 	}
 	revoked, err = d.revocation.Apply(ctx, client)
 	if err != nil {
-		return revoked, fmt.Errorf("%w; the password is deleted, so create the user and delete it again", err)
+		return revoked, operation.Partly("The user is deleted, but may still have connections.",
+			fmt.Errorf("%w; the password is deleted, so create the user and delete it again", err))
 	}
 	return revoked, nil
 }

@@ -152,7 +152,7 @@ func resetShareOffsets(c *cli.Call, admin cluster, names []string) (err error) {
 }
 
 func executeShareReset(c *cli.Call, admin cluster, resets []reset) error {
-	return commitEach(c, resets, func(group string, offsets kadm.Offsets) error {
+	return commitEach(c, admin, resets, func(group string, offsets kadm.Offsets) error {
 		ctx, cancel := shareTimeout(c)
 		defer cancel()
 		return groups.CommitShare(ctx, admin.kafka, group, offsets)

@@ -23,7 +23,7 @@ func replayDeadLetters(c *cli.Call) error {
 	}
 	defer k.Close()
 
-	replay, err := queues.PlanReplay(c.Context, k, c.Args.Text("group"), shareStepTime(c))
+	replay, err := queues.PlanReplay(c.Context, k, c.Args.Text("group"), nil, shareStepTime(c))
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
 
@@ -204,6 +205,11 @@ func (s *schemasCall) connect() error {
 		defer k.Close()
 		if props, err = cli.FindRegistry(s.Context, k, props); err != nil {
 			return err
+		}
+		if s.Args.Has("delete") {
+			if warning := topics.SubjectDeletionWarning(s.Context, k, s.subject); warning != "" {
+				s.Warnf("%s", warning)
+			}
 		}
 	}
 	registry, err := cli.NewRegistry(props)

@@ -1,7 +1,8 @@
 // Modal forms for the actions that change the cluster.
 import { problemOf } from "./api.js";
 import { h, render, withFields } from "./dom.js";
-import { button, input, notice } from "./widgets.js";
+import { failureNotice, mayHaveChanged } from "./results.js";
+import { button, input, muted, notice } from "./widgets.js";
 
 const TOAST_MS = 6000;
 
@@ -16,24 +17,50 @@ export const toast = (message) => {
 /**
  * @typedef {object} Form
  * @property {string} title
- * @property {string} action the text of the submit button
+ * @property {string} action the text of the submit button, which is "Preview" for a step that only reads
  * @property {string} [confirm] the name to type, in the field "confirm", before a destructive action
- * @property {(field: import("./dom.js").Fields) => Content} body
+ * @property {(field: import("./dom.js").Fields) => Content} [body]
+ * @property {(field: import("./dom.js").Fields) => string} [denial] why these fields cannot be submitted
  * @property {(field: import("./dom.js").Fields) => Promise<{ message: string } | Form>} submit ends, or gives the next step
  */
 
-/** @type {(view: View, form: Form) => void} */
+/** Whether the first click of a double click was in a dialog. */
+let beganInDialog = false;
+
+/**
+ * The second click of a double click would land on whatever the first has opened or uncovered, and could confirm it.
+ * @param {MouseEvent} event
+ */
+const ignoreSecondClick = (event) => {
+  if (!(event.target instanceof Element)) return;
+  const isInDialog = event.target.closest("dialog") !== null;
+  if (event.detail < 2) {
+    beganInDialog = isInDialog;
+  } else if ((beganInDialog || isInDialog) && event.target.closest("button, a")) {
+    event.preventDefault();
+    event.stopPropagation();
+  }
+};
+addEventListener("click", ignoreSecondClick, { capture: true });
+
+/** @type {(view: View, form: Form) => HTMLDialogElement} */
 export const openDialog = (view, form) => {
-  const dialog = document.body.appendChild(document.createElement("dialog"));
+  const dialog = document.createElement("dialog");
+  const onlyReads = form.action === "Preview";
   /** @type {{ field: import("./dom.js").Fields, busy?: boolean, problem?: Problem }} */
   const state = { field: () => "" };
 
+  const show = () => document.body.appendChild(dialog).showModal();
+
   /** @param {import("./dom.js").Fields} field */
   const submit = async (field) => {
-    if (state.busy) return;
+    if (state.busy || mayHaveChanged(state.problem)) return;
     draw({ busy: true, problem: undefined });
+
+    // Closing the dialog cancels a preview. It cannot take back a change, whose result is therefore still shown.
     try {
       const result = await form.submit(field);
+      if (onlyReads && !dialog.open) return;
       dialog.close();
       if ("message" in result) {
         toast(result.message);
@@ -42,8 +69,14 @@ export const openDialog = (view, form) => {
         openDialog(view, result);
       }
     } catch (error) {
-      if (!dialog.open) toast(problemOf(error).message);
-      draw({ busy: false, problem: problemOf(error) });
+      if (onlyReads && !dialog.open) return;
+      const problem = problemOf(error);
+      draw({ busy: false, problem });
+      if (!dialog.open) show();
+      dialog.querySelector(".failure")?.scrollIntoView({ block: "center" });
+      const close = dialog.querySelector("button.close");
+      if (mayHaveChanged(problem) && close instanceof HTMLElement) close.focus();
+      if (mayHaveChanged(problem) || problem.status === 409) view.refresh();
     }
   };
 
@@ -51,7 +84,10 @@ export const openDialog = (view, form) => {
   const draw = (changes) => {
     const { field, busy, problem } = Object.assign(state, changes);
     const { title, action, confirm, body } = form;
-    const disabled = confirm !== undefined && field("confirm") !== confirm;
+    const denial = form.denial?.(field);
+    const disabled = Boolean(denial) || (confirm !== undefined && field("confirm") !== confirm);
+    // To repeat a change that may be made could make it twice.
+    const hasEnded = mayHaveChanged(problem);
     render(
       dialog,
       h(
@@ -62,21 +98,31 @@ export const openDialog = (view, form) => {
           "aria-busy": String(Boolean(busy)),
         },
         h("h2", {}, title),
-        h("div.stack", {}, body(field)),
-        confirm && input(`Type ${confirm} to confirm`, { name: "confirm" }),
-        problem && notice("bad", problem.message, problem.hint),
+        h("div.stack", {}, body ? body(field) : busy && muted("Loading…")),
+        denial && notice("info", denial),
+        confirm && !hasEnded && input(`Type ${confirm} to confirm`, { name: "confirm" }),
+        problem && h("div.failure", {}, failureNotice(problem)),
         h(
           "div.inline.end",
           {},
-          button("Cancel", () => dialog.close()),
-          h(confirm ? "button.destructive" : "button.primary", { disabled }, action),
+          button(hasEnded || (busy && !onlyReads) ? "Close" : "Cancel", () => dialog.close(), "close"),
+          !hasEnded && h(confirm ? "button.destructive" : "button.primary", { disabled }, action),
         ),
       ),
     );
   };
 
   dialog.ariaLabel = form.title;
-  dialog.addEventListener("close", () => dialog.remove());
+  dialog.addEventListener("close", () => !dialog.open && dialog.remove());
   draw({});
-  dialog.showModal();
+  show();
+  return dialog;
+};
+
+/**
+ * Opens a dialog at once for a form that must be loaded, so that the person can cancel it and cannot open a second.
+ * @type {(view: View, title: string, load: Form["submit"]) => void}
+ */
+export const loadDialog = (view, title, load) => {
+  openDialog(view, { title, action: "Preview", submit: load }).querySelector("form")?.requestSubmit();
 };

@@ -208,7 +208,7 @@ func TestInterruptedAndConcurrentReplaysSendNoLetterTwice(t *testing.T) {
 		c.SendRecords(c.Client(), &kgo.Record{Topic: "dlq.workers", Partition: partition, Value: []byte(value), Headers: origin})
 	}
 	plan := func(options ...kgo.Opt) *queues.Replay {
-		return must(queues.PlanReplay(c.Context(), c.Client(append(queues.ClientOptions(), options...)...), "workers", patience))(t)
+		return must(queues.PlanReplay(c.Context(), c.Client(append(queues.ClientOptions(), options...)...), "workers", nil, patience))(t)
 	}
 	addLetter(0, "a")
 	addLetter(1, "b")

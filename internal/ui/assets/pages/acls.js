@@ -37,6 +37,17 @@ const chosenOperations = (field) => {
   return chosen.join(",");
 };
 
+/**
+ * Brokers would take shop.* for one name. As for "barnabas users", it means the prefix.
+ * @type {(field: import("../dom.js").Fields) => { resource: string, pattern: string }}
+ */
+const chosenResource = (field) => {
+  if (field("type") === "CLUSTER") return { resource: "kafka-cluster", pattern: "LITERAL" };
+  const resource = field("resource").trim();
+  if (resource.length > 1 && resource.endsWith("*")) return { resource: resource.slice(0, -1), pattern: "PREFIXED" };
+  return { resource, pattern: field("pattern") || "LITERAL" };
+};
+
 /** @type {import("../dialog.js").Form} */
 const addForm = {
   title: "Add an ACL",
@@ -52,8 +63,14 @@ const addForm = {
     ),
     select("Resource type", { name: "type" }, options("TOPIC GROUP TRANSACTIONAL_ID CLUSTER DELEGATION_TOKEN USER")),
     field("type") !== "CLUSTER" && [
-      input("Resource name", { name: "resource", placeholder: "A name, or * for all", required: true }),
-      select("Pattern", { name: "pattern" }, options("LITERAL PREFIXED")),
+      input("Resource name", {
+        name: "resource",
+        placeholder: "A name, a prefix as in shop.*, or * for all",
+        required: true,
+      }),
+      !field("resource").trim().endsWith("*") && select("Pattern", { name: "pattern" }, options("LITERAL PREFIXED")),
+      chosenResource(field).pattern === "PREFIXED" &&
+        notice("info", `This covers every name that begins with "${chosenResource(field).resource}".`),
     ],
     input("Host", { name: "host", placeholder: "An IP address, or empty for all" }),
     muted("Once a resource has an ACL, allow.everyone.if.no.acl.found no longer applies to it."),
@@ -64,8 +81,7 @@ const addForm = {
     post("create-acl", {
       ...Object.fromEntries(["principal", "permission", "type"].map((name) => [name, field(name).trim()])),
       operation: chosenOperations(field),
-      resource: field("resource").trim() || "kafka-cluster",
-      pattern: field("pattern") || "LITERAL",
+      ...chosenResource(field),
       host: field("host").trim() || "*",
     }),
 };

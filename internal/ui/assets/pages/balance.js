@@ -64,8 +64,9 @@ const preview = async (title, request) => {
           { title: "Reason", style: "extra", cell: (m) => m.reason },
         ]),
       rows.length < plan.total && muted(`And ${count(plan.total - rows.length)} more.`),
+      plan.total > 0 && muted("The controller plans again as it goes, so it may choose other replicas."),
     ],
-    submit: (field) => post("start-moves", { ...request, confirm: field("confirm") }),
+    submit: (field) => post("start-moves", { ...request, previewed: plan.previewed, confirm: field("confirm") }),
   };
 };
 
@@ -117,13 +118,13 @@ const changeFactor = (view) =>
     },
   });
 
-/** @type {(view: View) => void} */
-const cancel = (view) =>
+/** @type {(view: View, intent?: object) => void} */
+const cancel = (view, intent) =>
   openDialog(view, {
     title: "Cancel the moves",
     action: "Cancel moves",
     body: () => muted("Finished moves stay. Brokers that are being decommissioned lose their cordon."),
-    submit: () => post("cancel-moves", { name: "moves" }),
+    submit: () => post("cancel-moves", { name: "moves", intent }),
   });
 
 /** @type {(dir: BrokerLoad["dirs"][number]) => string} */
@@ -184,7 +185,7 @@ export const balancePage = (view) => () => {
         data && [
           data.balancer?.intent &&
             guard(
-              button("Cancel moves", () => cancel(view)),
+              button("Cancel moves", () => cancel(view, data.balancer?.intent)),
               denial,
             ),
           guard(

@@ -37,9 +37,10 @@ const unitHint = (name, typed) => {
   return name.endsWith(".ms") && muted("Milliseconds, or a time such as 30s, 12h or 7d.");
 };
 
-/** @type {(view: View, kind: string, config: Config) => void} */
-const edit = (view, kind, config) => {
+/** @type {(view: View, kind: string, config: Config, topicId?: string) => void} */
+const edit = (view, kind, config, topicId) => {
   const name = view.param("name");
+  const isOverride = config.source === (kind === "group" ? "GROUP_CONFIG" : `DYNAMIC_${kind.toUpperCase()}_CONFIG`);
   openDialog(view, {
     title: `Edit ${config.name}`,
     action: "Save",
@@ -55,32 +56,35 @@ const edit = (view, kind, config) => {
       }),
       unitHint(config.name, field("value")),
       inUnits(config.name, field("value")),
-      config.source === (kind === "group" ? "GROUP_CONFIG" : `DYNAMIC_${kind.toUpperCase()}_CONFIG`) &&
-        checkbox("Remove the override", { name: "remove" }),
+      isOverride && checkbox("Remove the override", { name: "remove" }),
       config.destructive && notice("warn", "Changing this setting can delete records."),
     ],
     submit: (field) =>
       post("alter-config", {
         kind,
         name,
+        topicId,
         key: config.name,
+        override: { value: isOverride ? config.value : null },
         value: field("remove") ? null : field("value"),
         confirm: field("confirm"),
       }),
   });
 };
 
-/** @type {(view: View, kind: "topic" | "broker" | "group", rights?: Rights) => Tag} */
-export const configs = (view, kind, rights) => {
+/** @type {(view: View, kind: "topic" | "broker" | "group", rights?: Rights, topicId?: string) => Tag} */
+export const configs = (view, kind, rights, topicId) => {
   // Not every release of Kafka reports the rights on a group's configs, so their absence says nothing.
   const known = kind === "group" && !rights?.includes("DescribeConfigs") ? null : rights;
   const resource = kind === "broker" ? "the cluster" : `the ${kind} ${view.param("name")}`;
   const unreadable = denied(known, "DescribeConfigs", resource);
-  return unreadable ? card("", withheld(unreadable)) : configTable(view, kind, denied(known, "AlterConfigs", resource));
+  return unreadable
+    ? card("", withheld(unreadable))
+    : configTable(view, kind, denied(known, "AlterConfigs", resource), topicId);
 };
 
-/** @type {(view: View, kind: string, editDenial: string) => Tag} */
-const configTable = (view, kind, editDenial) =>
+/** @type {(view: View, kind: string, editDenial: string, topicId?: string) => Tag} */
+const configTable = (view, kind, editDenial, topicId) =>
   card(
     "",
     toolbar(searchBox(view, "Search configs")),
@@ -110,7 +114,11 @@ const configTable = (view, kind, editDenial) =>
             view.writes &&
             !c.readOnly &&
             guard(
-              h("button.quiet", { "aria-label": `Edit ${c.name}`, onclick: () => edit(view, kind, c) }, "Edit"),
+              h(
+                "button.quiet",
+                { "aria-label": `Edit ${c.name}`, onclick: () => edit(view, kind, c, topicId) },
+                "Edit",
+              ),
               editDenial || (c.prerequisite && VALIDATION_OFF),
             ),
         },

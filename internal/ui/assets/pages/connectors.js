@@ -94,7 +94,13 @@ const actions = (view, { connector, locked }) =>
           title: `${label}: ${connector.name}`,
           action: label,
           body: () => h("p", {}, effect, " Confirming the result takes up to 25 seconds."),
-          submit: () => post("change-connector", { name: connector.name, cluster: connector.cluster, change }),
+          submit: () =>
+            post("change-connector", {
+              name: connector.name,
+              cluster: connector.cluster,
+              state: connector.state,
+              change,
+            }),
         });
       return guard(button(label, open), locked ? `${locked.message} ${locked.hint}` : "");
     },

@@ -1,7 +1,7 @@
 // One consumer group: lag, members and the offset reset.
-import { get, post, problemOf } from "../api.js";
+import { get, post } from "../api.js";
 import { Chart } from "../chart.js";
-import { openDialog, toast } from "../dialog.js";
+import { loadDialog, openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { denied, guard } from "../rights.js";
@@ -33,6 +33,15 @@ const TARGETS = {
 };
 
 /** @typedef {{ kind: string, name: string }} GroupID */
+/** @typedef {Record<string, Rights>} TopicRights */
+
+/** @type {(rights: TopicRights, topic: string) => string} */
+const deniedRead = (rights, topic) =>
+  Object.hasOwn(rights, topic) ? denied(rights[topic], "Read", `the topic ${topic}`) : "";
+
+/** @type {(members: unknown[]) => string} */
+export const deniedByMembers = (members) =>
+  members.length > 0 ? "The group has active members. Stop its consumers first." : "";
 
 /** @type {(change: { current: number, offset: number }) => string} */
 const effect = ({ current, offset }) => {
@@ -59,14 +68,20 @@ const previewForm = (id, { changes, impact }) => ({
 
 /**
  * The form asks for the partitions, unless `only` names one.
- * @type {(id: GroupID, offsets: { topic: string }[], only?: GroupOffset) => import("../dialog.js").Form}
+ * @type {(id: GroupID, offsets: { topic: string }[], rights: TopicRights, only?: GroupOffset) => import("../dialog.js").Form}
  */
-export const resetForm = (id, offsets, only) => ({
+export const resetForm = (id, offsets, rights, only) => ({
   title: only ? `Reset ${id.name} in ${only.topic}-${only.partition}` : `Reset offsets of ${id.name}`,
   action: "Preview",
+  denial: (field) => {
+    const chosen = only?.topic ?? field("topic");
+    const topics = chosen ? [chosen] : offsets.map(({ topic }) => topic);
+    return topics.map((topic) => deniedRead(rights, topic)).find(Boolean) ?? "";
+  },
   body: (field) => [
     !only &&
       select("Topic", { name: "topic" }, [["", "All topics"], ...new Map(offsets.map(({ topic }) => [topic, topic]))]),
+    !only && !field("topic") && muted("Offsets in topics that you may not describe stay as they are."),
     field("topic") &&
       input("Partitions", { name: "partitions", placeholder: "All, or a list such as 0,2", pattern: "\\d+(,\\d+)*" }),
     select("Reset to", { name: "to" }, Object.entries(TARGETS)),
@@ -84,31 +99,35 @@ export const resetForm = (id, offsets, only) => ({
   },
 });
 
-/** @type {(name: string, impact: Impact) => import("../dialog.js").Form} */
-const deleteForm = (name, impact) => ({
+/** @type {(name: string, impact: Impact, stays: Content) => import("../dialog.js").Form} */
+const deleteForm = (name, impact, stays) => ({
   title: `Delete group ${name}`,
   action: "Delete group",
   confirm: name,
   body: () => [
     h("p", {}, "Its offsets are deleted. A consumer that uses the group again starts by the offset reset policy."),
+    h("p", {}, "Any offsets in topics that you may not describe go too. They are not shown, and cannot be restored."),
+    stays,
     name.endsWith(".replay") &&
       h("p", {}, "If it holds the progress of a queue's replays, the next replay sends the earlier letters again."),
     impactDetails(impact),
   ],
   submit: async (field) => {
-    const deletion = post("delete-group", { name, previewed: impact.old, confirm: field("confirm") });
+    const areUnknown = !impact.old && impact.warning;
+    const deletion = post("delete-group", {
+      name,
+      previewed: areUnknown ? null : impact.old,
+      confirm: field("confirm"),
+    });
     const result = await withWayBack(impact, deletion);
     location.hash = "#/groups";
     return result;
   },
 });
 
-/** @type {(view: View, name: string) => void} */
-export const deleteGroup = (view, name) =>
-  void get("deletion-plan", { name }).then(
-    (impact) => openDialog(view, deleteForm(name, impact)),
-    (error) => toast(problemOf(error).message),
-  );
+/** @type {(view: View, name: string, stays?: Content) => void} */
+export const deleteGroup = (view, name, stays) =>
+  loadDialog(view, `Delete group ${name}`, async () => deleteForm(name, await get("deletion-plan", { name }), stays));
 
 /** @type {(name: string, topic: string, impact: Impact) => import("../dialog.js").Form} */
 const deletionPreviewForm = (name, topic, impact) => ({
@@ -120,10 +139,11 @@ const deletionPreviewForm = (name, topic, impact) => ({
     withWayBack(impact, post("delete-offsets", { name, topic, previewed: impact.old, confirm: field("confirm") })),
 });
 
-/** @type {(name: string, offsets: { topic: string }[]) => import("../dialog.js").Form} */
-export const deleteOffsetsForm = (name, offsets) => ({
+/** @type {(name: string, offsets: { topic: string }[], rights: TopicRights) => import("../dialog.js").Form} */
+export const deleteOffsetsForm = (name, offsets, rights) => ({
   title: `Delete offsets of ${name}`,
   action: "Preview",
+  denial: (field) => deniedRead(rights, field("topic") || (offsets[0]?.topic ?? "")),
   body: () => [
     select("Topic", { name: "topic" }, [...new Map(offsets.map(({ topic }) => [topic, topic]))]),
     muted("This is for a topic that the group no longer reads. Its offsets in other topics stay."),
@@ -137,10 +157,7 @@ export const deleteOffsetsForm = (name, offsets) => ({
  * @type {(name: string, group: Endpoints["group"], needed: Operation, offsets: GroupOffset[]) => string}
  */
 const deniedOffsets = (name, { rights, topicRights }, needed, offsets) => {
-  /** @type {(offset: GroupOffset) => string} */
-  const ofTopic = ({ topic }) =>
-    Object.hasOwn(topicRights, topic) ? denied(topicRights[topic], "Read", `the topic ${topic}`) : "";
-  const denials = offsets.map(ofTopic);
+  const denials = offsets.map(({ topic }) => deniedRead(topicRights, topic));
   return denied(rights, needed, `the group ${name}`) || (denials.includes("") ? "" : (denials[0] ?? ""));
 };
 
@@ -151,18 +168,18 @@ const actions = (view, id, group) => {
   return [
     offsets.length > 0 &&
       guard(
-        button("Reset offsets", () => openDialog(view, resetForm(id, offsets))),
-        deniedOffsets(id.name, group, "Read", offsets),
+        button("Reset offsets", () => openDialog(view, resetForm(id, offsets, group.topicRights))),
+        deniedOffsets(id.name, group, "Read", offsets) || deniedByMembers(group.members),
       ),
     id.kind === "kafka" && [
       committed.length > 0 &&
         guard(
-          button("Delete offsets", () => openDialog(view, deleteOffsetsForm(id.name, committed))),
+          button("Delete offsets", () => openDialog(view, deleteOffsetsForm(id.name, committed, group.topicRights))),
           deniedOffsets(id.name, group, "Delete", committed),
         ),
       guard(
         button("Delete", () => deleteGroup(view, id.name)),
-        denied(group.rights, "Delete", `the group ${id.name}`),
+        denied(group.rights, "Delete", `the group ${id.name}`) || deniedByMembers(group.members),
       ),
     ],
   ];
@@ -199,8 +216,8 @@ const offsetTable = (view, id, group) => {
         cell: (p) =>
           view.writes &&
           guard(
-            button("Reset", () => openDialog(view, resetForm(id, offsets, p))),
-            deniedOffsets(id.name, group, "Read", [p]),
+            button("Reset", () => openDialog(view, resetForm(id, offsets, group.topicRights, p))),
+            deniedOffsets(id.name, group, "Read", [p]) || deniedByMembers(group.members),
           ),
       },
     ],

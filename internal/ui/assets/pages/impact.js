@@ -1,6 +1,8 @@
 // What a reset or a deletion of offsets does to a group, and the way back.
+import { problemOf } from "../api.js";
 import { commandLine } from "../commands.js";
 import { h } from "../dom.js";
+import { mayHaveChanged } from "../results.js";
 import { button, code, copyButton, muted, notice } from "../widgets.js";
 
 /**
@@ -32,13 +34,18 @@ export const impactDetails = ({ summary, old, restore, withoutOffset, clear, war
 ];
 
 /**
- * Keeps the impact on display once the change is made.
+ * Keeps the impact on display once the change is made, or may be.
  * @type {<T>(impact: Impact, change: Promise<T>) => Promise<T>}
  */
 export const withWayBack = async (impact, change) => {
-  const result = await change;
-  lastChange = impact;
-  return result;
+  try {
+    const result = await change;
+    lastChange = impact;
+    return result;
+  } catch (error) {
+    if (mayHaveChanged(problemOf(error))) lastChange = { ...impact, isUncertain: true };
+    throw error;
+  }
 };
 
 /** @type {(redraw: () => void) => Content} */
@@ -50,7 +57,7 @@ export const wayBackBanner = (redraw) => {
   };
   return notice(
     "info",
-    `You changed the offsets of ${lastChange.group}. This is shown until you dismiss it or reload the page.`,
+    `You ${lastChange.isUncertain ? "may have " : ""}changed the offsets of ${lastChange.group}. This is shown until you dismiss it or reload the page.`,
     h("div.stack", {}, impactDetails(lastChange), h("div", {}, button("Dismiss", dismiss))),
   );
 };

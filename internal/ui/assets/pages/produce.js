@@ -1,6 +1,6 @@
 // The dialog that produces a record, encoded if its topic has a schema.
 import { get, post, problemOf } from "../api.js";
-import { openDialog } from "../dialog.js";
+import { loadDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { octets, payload } from "../payload.js";
 import { input, labeled, muted, notice, select } from "../widgets.js";
@@ -56,13 +56,13 @@ const schemaOf = (side, schema, used) => {
   ];
 };
 
-/** @type {(view: View, topic: Topic) => Promise<void>} */
-export const produceRecord = async (view, { name, partitions }) => {
+/** @type {(topic: Topic) => Promise<import("../dialog.js").Form>} */
+const produceForm = async ({ name, id, partitions }) => {
   let failure = "";
   const schemas = await get("topic-schemas", { name }).catch((error) => {
     failure = problemOf(error).message;
   });
-  openDialog(view, {
+  return {
     title: `Produce to ${name}`,
     action: "Produce",
     body: (field) => [
@@ -102,6 +102,7 @@ export const produceRecord = async (view, { name, partitions }) => {
     submit: (field) =>
       post("produce", {
         name,
+        topicId: id,
         partition: optionalNumber(field("partition")),
         key: toBase64(field("key"), field("keyFormat")) || null,
         value: toBase64(field("value"), field("format")),
@@ -111,5 +112,8 @@ export const produceRecord = async (view, { name, partitions }) => {
         valueMessage: field("ValueMessage"),
         headers: parsePairs(field("headers")).map(([key, value]) => ({ key, value: toBase64(value) })),
       }),
-  });
+  };
 };
+
+/** @type {(view: View, topic: Topic) => void} */
+export const produceRecord = (view, topic) => loadDialog(view, `Produce to ${topic.name}`, () => produceForm(topic));

@@ -1,6 +1,6 @@
 // Creating a queue: its settings, then the plan.
-import { createQueue, get } from "../api.js";
-import { openDialog } from "../dialog.js";
+import { get, post } from "../api.js";
+import { loadDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { duration, plural, retention } from "../format.js";
 import { href } from "../view.js";
@@ -46,7 +46,8 @@ const newTopicConfigs = ({ delayMs, retentionMs }) => {
 };
 
 /** @type {(plan: Endpoints["queue-plan"]) => string[]} */
-const changes = ({ queue, createsTopic, createsLetters, enablesLetters, set, remove }) => [
+const changes = ({ queue, groupExists, createsTopic, createsLetters, enablesLetters, set, remove }) => [
+  ...(groupExists === false ? [`Create the group ${queue.group}`] : []),
   ...(createsTopic ? [`Create the topic ${queue.topic}${newTopicConfigs(queue)}`] : []),
   ...(createsLetters ? [`Create the topic ${queue.deadLetterTopic}, whose dead letters do not expire`] : []),
   ...(enablesLetters ? [`Enable dead letters in the topic ${queue.deadLetterTopic}`] : []),
@@ -84,7 +85,8 @@ const planForm = (form, plan) => {
       h("div.changes", {}, h("h3", {}, "Changes"), steps.length > 0 ? bullets(steps) : "None"),
     ],
     submit: async () => {
-      const created = await createQueue(form);
+      /** @type {{ message: string, queue: Queue }} */
+      const created = await post("create-queue", { ...form, previewed: plan.previewed });
       setupWarnings.set(group, created.queue.warnings);
       location.hash = href("share-group", { kind: "share", name: group });
       return created;
@@ -92,8 +94,8 @@ const planForm = (form, plan) => {
   };
 };
 
-/** @type {import("../dialog.js").Form} */
-const settingsForm = {
+/** @type {(choices: Endpoints["choices"]) => import("../dialog.js").Form} */
+const settingsForm = ({ minAttempts, maxAttempts }) => ({
   title: "Create a queue",
   action: "Preview",
   body: () => [
@@ -105,7 +107,13 @@ const settingsForm = {
       {},
       input("Delay", { name: "delay", placeholder: "Such as 15m or 2d" }),
       input("Partitions of a new topic", { name: "partitions", type: "number", min: 1 }),
-      input("Attempts", { name: "attempts", type: "number", min: 2, max: 25 }),
+      input("Attempts", {
+        name: "attempts",
+        type: "number",
+        min: minAttempts || 2,
+        max: maxAttempts || undefined,
+        placeholder: maxAttempts ? `${minAttempts} to ${maxAttempts}` : "Usually 2 to 10",
+      }),
       input("Backoff", { name: "backoff", placeholder: "Such as 10s" }),
       input("Lock duration", { name: "lock", placeholder: "Such as 30s" }),
       input("Dead-letter topic", { name: "deadLetterTopic", placeholder: "dlq.GROUP" }),
@@ -116,10 +124,15 @@ const settingsForm = {
     const form = Object.fromEntries(FIELDS.map((name) => [name, field(name).trim()]));
     return planForm(form, await get("queue-plan", form));
   },
-};
+});
 
 /**
  * The cluster cannot say in advance what a person may do with a new name, so everyone is offered it.
  * @type {(view: View) => Tag}
  */
-export const createQueueButton = (view) => button("Create queue", () => openDialog(view, settingsForm), "primary");
+export const createQueueButton = (view) =>
+  button(
+    "Create queue",
+    () => loadDialog(view, "Create a queue", async () => settingsForm(await get("choices"))),
+    "primary",
+  );

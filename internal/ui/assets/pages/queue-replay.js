@@ -1,9 +1,10 @@
 // Replaying a queue's dead letters: the preview, and the outcome.
-import { get, problemOf, replay } from "../api.js";
-import { openDialog } from "../dialog.js";
+import { get, post, problemOf } from "../api.js";
+import { loadDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count, plural } from "../format.js";
 import { inStoredOrder } from "../payload.js";
+import { failureNotice } from "../results.js";
 import { guard } from "../rights.js";
 import { table } from "../table.js";
 import { button, inline, link, muted, notice } from "../widgets.js";
@@ -63,11 +64,11 @@ const effects = ({ sent, resumed, progressGroup, isolationRisk, compacted }) => 
     ),
 ];
 
-/** @type {(view: View, name: string, confirm: string) => Promise<void>} */
-const run = async (view, name, confirm) => {
+/** @type {(view: View, name: string, confirm: string, extent: object) => Promise<void>} */
+const run = async (view, name, confirm, extent) => {
   replays.set(name, { busy: "Replaying the dead letters. Closing this tab stops it." });
   try {
-    replays.set(name, { done: await replay(name, confirm) });
+    replays.set(name, { done: await post("replay", { name, confirm, extent }) });
   } catch (error) {
     replays.set(name, { problem: problemOf(error) });
   }
@@ -81,33 +82,26 @@ const previewForm = (view, name, plan) => ({
   confirm: plan.compacted.length > 0 ? name : undefined,
   body: () => [destinations("This sends", plan), sentBy(plan) > 0 && effects(plan), leftOut(plan)],
   submit: async (field) => {
-    void run(view, name, field("confirm"));
+    void run(view, name, field("confirm"), plan.extent);
     return { message: "Started the replay." };
   },
 });
 
-/** @type {(view: View, name: string) => Promise<void>} */
+/** @type {(view: View, name: string) => ReturnType<import("../dialog.js").Form["submit"]>} */
 const preview = async (view, name) => {
-  replays.set(name, { busy: "Counting the dead letters…" });
-  view.redraw();
-  try {
-    const plan = await get("replay-plan", { name });
-    if (sentBy(plan) + plan.skipped === 0) {
-      replays.set(name, { nothing: plan });
-    } else {
-      replays.delete(name);
-      if (view.param("name") === name) openDialog(view, previewForm(view, name, plan));
-    }
-  } catch (error) {
-    replays.set(name, { problem: problemOf(error) });
-  }
-  view.redraw();
+  replays.delete(name);
+  const plan = await get("replay-plan", { name });
+  if (sentBy(plan) + plan.skipped > 0) return previewForm(view, name, plan);
+  replays.set(name, { nothing: plan });
+  return { message: "There is nothing to replay." };
 };
 
 /** @type {(view: View, name: string, denial: string) => Tag} */
 export const replayButton = (view, name, denial) =>
   guard(
-    button("Replay dead letters", () => void preview(view, name)),
+    button("Replay dead letters", () =>
+      loadDialog(view, `Replay the dead letters of ${name}`, () => preview(view, name)),
+    ),
     denial || (replays.get(name)?.busy ?? ""),
   );
 
@@ -123,7 +117,7 @@ export const replayNotice = (view, name) => {
     notice(tone, title, h("div.stack.tight.replay", {}, body, inline(button("Dismiss", dismiss))));
 
   if (busy) return notice("info", busy);
-  if (problem) return outcome("bad", problem.message, problem.hint);
+  if (problem) return failureNotice(problem, h("div", {}, button("Dismiss", dismiss)));
   if (nothing) return outcome("info", "The queue has no dead letters to replay.", leftOut(nothing));
   if (!done) return false;
 

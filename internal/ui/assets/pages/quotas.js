@@ -60,6 +60,7 @@ const addForm = {
       parts: Object.fromEntries(kindsOf(field).map((kind) => [kind, field(kind).trim() || null])),
       key: field("key"),
       value: Number(field("value")),
+      limit: { value: null },
     }),
 };
 
@@ -72,7 +73,8 @@ const editForm = ({ entity, parts, key, value }) => ({
     limitInput(key, field("value"), { value, disabled: Boolean(field("remove")) }),
     checkbox("Remove the quota", { name: "remove" }),
   ],
-  submit: (field) => post("alter-quota", { parts, key, value: field("remove") ? null : Number(field("value")) }),
+  submit: (field) =>
+    post("alter-quota", { parts, key, limit: { value }, value: field("remove") ? null : Number(field("value")) }),
 });
 
 /** @type {(view: View, label: string, form: import("../dialog.js").Form) => Content} */

@@ -39,7 +39,7 @@ export const sendAgainButton = (view, topic, record) => {
         ),
         compactionWarning(topic, record),
       ],
-      submit: () => post("send-again", { name: topic.name, partition, offset, time }),
+      submit: () => post("send-again", { name: topic.name, topicId: topic.id, partition, offset, time }),
     }),
   );
   return guard(control, denied(topic.rights, "Write", `the topic ${topic.name}`));

@@ -1,6 +1,6 @@
 // The dialogs that set a subject's compatibility, and that delete a version or a subject.
-import { get, post, problemOf } from "../api.js";
-import { openDialog, toast } from "../dialog.js";
+import { get, post } from "../api.js";
+import { loadDialog, openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { plural, words } from "../format.js";
 import { denied, guard } from "../rights.js";
@@ -23,9 +23,12 @@ const LEVELS = {
 /** @type {(subject: Subject, needed: Operation) => string} */
 const deniedOnSubject = ({ rights, topic }, needed) => denied(rights, needed, `the topic ${topic}`);
 
-/** @type {(subject: Subject) => string} */
+/**
+ * Either right will do, unless a topic validates by the subject.
+ * @type {(subject: Subject) => string}
+ */
 export const deniedToRegister = (subject) =>
-  deniedOnSubject(subject, "AlterConfigs") && deniedOnSubject(subject, "Write");
+  (deniedOnSubject(subject, "AlterConfigs") && deniedOnSubject(subject, "Write")) || subject.registerDenial;
 
 /** @type {(name: string, subject: Subject) => import("../dialog.js").Form} */
 const compatibilityForm = (name, { compatibility }) => {
@@ -41,7 +44,7 @@ const compatibilityForm = (name, { compatibility }) => {
       ),
       muted(LEVELS[field("level") || current]),
     ],
-    submit: (field) => post("set-compatibility", { name, level: field("level") }),
+    submit: (field) => post("set-compatibility", { name, level: field("level"), previewed: compatibility }),
   };
 };
 
@@ -61,10 +64,10 @@ const settingWarning = ({ inherits, compatibility }) =>
 
 /**
  * Without a version, it deletes the subject.
- * @type {(name: string, subject: Subject, version?: number) => import("../dialog.js").Form}
+ * @type {(name: string, subject: Subject, plan: Endpoints["subject-plan"], version?: number) => import("../dialog.js").Form}
  */
-const deleteForm = (name, subject, version) => {
-  const endsSubject = subject.versions.every((other) => version === undefined || other === version);
+const deleteForm = (name, subject, plan, version) => {
+  const endsSubject = plan.versions.every((other) => version === undefined || other === version);
   return {
     title: version ? `Delete version ${version} of ${name}` : `Delete ${name}`,
     action: version ? "Delete version" : "Delete subject",
@@ -73,16 +76,18 @@ const deleteForm = (name, subject, version) => {
       h(
         "p",
         {},
-        `This soft-deletes ${version ? "the version" : plural(subject.versions.length, "version")}. `,
+        `This soft-deletes ${version ? "the version" : plural(plan.versions.length, "version")}. `,
         "Existing records stay readable. Producers that use a deleted version may fail, or register it again.",
       ),
       version && endsSubject ? h("p", {}, "It is the only version, so the subject goes with it.") : false,
+      plan.warning && notice("warn", plan.warning),
       endsSubject && settingWarning(subject),
     ],
     submit: async (field) => {
       const outcome = await post(version ? "delete-version" : "delete-subject", {
         name,
         version,
+        previewed: plan,
         confirm: field("confirm"),
       });
       location.hash = endsSubject ? href("schemas") : href("subject", { name });
@@ -96,9 +101,8 @@ const deleteForm = (name, subject, version) => {
  * @type {(view: View, name: string, version?: number) => void}
  */
 const askToDelete = (view, name, version) =>
-  void get("subject", { name, version }).then(
-    (subject) => openDialog(view, deleteForm(name, subject, version)),
-    (error) => toast(problemOf(error).message),
+  loadDialog(view, `Delete from ${name}`, async () =>
+    deleteForm(name, await get("subject", { name, version }), await get("subject-plan", { name }), version),
   );
 
 /** @type {(view: View, name: string, subject: Subject) => Content} */

@@ -6,6 +6,7 @@ import { h, withFields, withValue } from "../dom.js";
 import { holds } from "../facts.js";
 import { bytes } from "../format.js";
 import { indented, inStoredOrder } from "../payload.js";
+import { failureNotice } from "../results.js";
 import { guard } from "../rights.js";
 import { href } from "../view.js";
 import { bullets, button, inline, input, labeled, muted, notice, select } from "../widgets.js";
@@ -69,7 +70,7 @@ export class SchemaEditor {
    * @type {SchemaDraft | undefined}
    */
   #draft;
-  /** @type {{ draft: SchemaDraft, content: Content, isRegistrable?: boolean } | undefined} */
+  /** @type {{ draft: SchemaDraft, content: Content, isRegistrable?: boolean, latest?: number } | undefined} */
   #outcome;
   #isBusy = false;
 
@@ -96,8 +97,7 @@ export class SchemaEditor {
     try {
       await step();
     } catch (error) {
-      const { message, hint } = problemOf(error);
-      this.#outcome = { draft, content: notice("bad", message, hint) };
+      this.#outcome = { draft, content: failureNotice(problemOf(error)) };
     }
     this.#isBusy = false;
     this.#view.redraw();
@@ -106,13 +106,20 @@ export class SchemaEditor {
   /** @param {SchemaDraft} draft */
   async #check(draft) {
     const report = await checkSchema(draft);
-    this.#outcome = { draft, content: describe(draft, report), isRegistrable: report.compatible && report.same === 0 };
+    this.#outcome = {
+      draft,
+      content: describe(draft, report),
+      isRegistrable: report.compatible && report.same === 0,
+      latest: report.latest?.version,
+    };
   }
 
   /** @param {SchemaDraft} draft */
   async #register(draft) {
     const origin = location.hash;
-    toast((await post("register-schema", draft)).message);
+    const latest = { value: this.#outcome?.latest ?? null };
+    toast((await post("register-schema", { ...draft, latest })).message);
+    this.#outcome = undefined;
     if (this.#draft === draft) this.#draft = undefined;
     if (location.hash !== origin) return; // the person has moved on
 

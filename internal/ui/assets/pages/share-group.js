@@ -1,11 +1,12 @@
 // One share group: its backlog in each partition, and its members.
 import { openDialog } from "../dialog.js";
-import { count, duration } from "../format.js";
+import { h } from "../dom.js";
+import { count, duration, plural } from "../format.js";
 import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
 import { configs } from "./configs.js";
-import { deleteGroup, deleteOffsetsForm, lagReasons, resetForm } from "./group.js";
+import { deleteGroup, deleteOffsetsForm, deniedByMembers, lagReasons, resetForm } from "./group.js";
 import { stateBadge } from "./groups.js";
 import { setupNotice } from "./queue-create.js";
 import { replayButton, replayNotice } from "./queue-replay.js";
@@ -28,13 +29,25 @@ const deniedOnTopics = ({ offsets, topicRights }, needed) => {
 const deniedOnConfigs = (name, { rights, deadLetterTopic, records }) =>
   !deadLetterTopic && records.deadLettered < 0 ? denied(rights, "DescribeConfigs", `the group ${name}`) : "";
 
+/** @type {(group: ShareGroup) => Content} */
+const whatStays = ({ deadLetterTopic, records: { toReplay } }) =>
+  h(
+    "p",
+    {},
+    "Its settings stay, such as a delay, and a new queue with this name inherits them. Its topics keep their jobs.",
+    deadLetterTopic &&
+      ` ${deadLetterTopic} keeps ${toReplay > 0 ? `${plural(toReplay, "dead letter")} to replay` : "its dead letters"}.`,
+  );
+
 /** @type {(view: View, name: string, group: ShareGroup) => Content} */
 const actions = (view, name, group) => {
   const { offsets, rights, topicRights, deadLetterTopic } = group;
   /** @type {(needed: Operation) => string} */
   const onGroup = (needed) => denied(rights, needed, `the group ${name}`);
+  const active = deniedByMembers(group.members);
   const noReplay =
     deniedOnConfigs(name, group) ||
+    group.replayDenial ||
     denied(topicRights[deadLetterTopic], "Read", `the topic ${deadLetterTopic}`) ||
     deniedOnTopics(group, "Write");
 
@@ -42,17 +55,17 @@ const actions = (view, name, group) => {
     (deadLetterTopic || deniedOnConfigs(name, group)) && replayButton(view, name, noReplay),
     offsets.length > 0 && [
       guard(
-        button("Reset offsets", () => openDialog(view, resetForm({ kind: "share", name }, offsets))),
-        onGroup("Read") || deniedOnTopics(group, "Read"),
+        button("Reset offsets", () => openDialog(view, resetForm({ kind: "share", name }, offsets, topicRights))),
+        onGroup("Read") || deniedOnTopics(group, "Read") || active,
       ),
       guard(
-        button("Delete offsets", () => openDialog(view, deleteOffsetsForm(name, offsets))),
-        onGroup("Delete") || deniedOnTopics(group, "Read"),
+        button("Delete offsets", () => openDialog(view, deleteOffsetsForm(name, offsets, topicRights))),
+        onGroup("Delete") || deniedOnTopics(group, "Read") || active,
       ),
     ],
     guard(
-      button("Delete", () => deleteGroup(view, name)),
-      onGroup("Delete"),
+      button("Delete", () => deleteGroup(view, name, whatStays(group))),
+      onGroup("Delete") || active,
     ),
   ];
 };

@@ -56,7 +56,7 @@ export const createTopic = (view) =>
   });
 
 /** @type {(view: View, topic: Topic) => void} */
-export const growTopic = (view, { name, partitions }) =>
+export const growTopic = (view, { name, id, partitions }) =>
   openDialog(view, {
     title: `Add partitions to ${name}`,
     action: "Add partitions",
@@ -73,7 +73,14 @@ export const growTopic = (view, { name, partitions }) =>
       notice("warn", "Partitions cannot be removed.", "Existing keys may map to other partitions from now on."),
     ],
     submit: async (field) => {
-      const growth = { name, partitions: Number(field("partitions")), confirm: field("confirm") };
+      const growth = {
+        name,
+        topicId: id,
+        shownPartitions: partitions,
+        partitions: Number(field("partitions")),
+        confirm: field("confirm"),
+      };
+      /** @type {{ message: string, warnings: GrowthWarning[] }} */
       const outcome = await post("grow-topic", growth);
       keepGrowthWarnings(name, outcome.warnings ?? []);
       return outcome;
@@ -91,20 +98,20 @@ const submitDeletion = (name, send) => async (field) => {
   try {
     return await send({ name, confirm: field("confirm") });
   } catch (error) {
-    const { status, message, hint } = problemOf(error);
+    const { status, message, hint, done = "" } = problemOf(error);
     if (status !== NOT_BACKED_UP) throw error;
     return {
       title: `The backup of ${name} is incomplete`,
       action: "Delete without backup",
       confirm: name,
-      body: () => notice("bad", message, `${hint} If you go on, the records that it lacks are lost for good.`),
+      body: () => notice("bad", message, `${done} ${hint} If you go on, the records that it lacks are lost for good.`),
       submit: (again) => send({ name, confirm: again("confirm"), withoutBackup: true }),
     };
   }
 };
 
 /** @type {(view: View, topic: Topic) => void} */
-export const emptyTopic = (view, { name, partitions }) =>
+export const emptyTopic = (view, { name, id, partitions }) =>
   openDialog(view, {
     title: `Empty ${name}`,
     action: "Delete records",
@@ -115,18 +122,18 @@ export const emptyTopic = (view, { name, partitions }) =>
         "This cannot be undone.",
         `All records in ${plural(partitions, "partition")} are deleted. The topic and its configuration remain.`,
       ),
-    submit: submitDeletion(name, (body) => post("empty-topic", body)),
+    submit: submitDeletion(name, (body) => post("empty-topic", { ...body, topicId: id, shownPartitions: partitions })),
   });
 
 /** @type {(view: View, topic: Topic) => void} */
-export const deleteTopic = (view, { name }) =>
+export const deleteTopic = (view, { name, id }) =>
   openDialog(view, {
     title: `Delete ${name}`,
     action: "Delete topic",
     confirm: name,
     body: () => notice("warn", "This cannot be undone.", "The topic is deleted with its records and configuration."),
     submit: submitDeletion(name, async (body) => {
-      const outcome = await post("delete-topic", body);
+      const outcome = await post("delete-topic", { ...body, topicId: id });
       location.hash = href("topics");
       return outcome;
     }),

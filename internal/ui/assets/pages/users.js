@@ -1,6 +1,6 @@
 // The users that have SCRAM passwords.
-import { post } from "../api.js";
-import { openDialog } from "../dialog.js";
+import { get, post } from "../api.js";
+import { loadDialog, openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { deniedOnCluster, guard } from "../rights.js";
@@ -25,13 +25,12 @@ const TEXT = {
   noun: "SCRAM user",
   hint: "Users of PLAIN, Kerberos, OAuth and certificates are defined outside the cluster, and are not listed.",
 };
-const MECHANISMS = ["", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 
 const passwordInput = () =>
   input("Password", { name: "password", type: "password", required: true, autocomplete: "new-password" });
 
-/** @type {() => import("../dialog.js").Form} */
-const addForm = () => ({
+/** @type {(choices: Endpoints["choices"]) => import("../dialog.js").Form} */
+const addForm = ({ mechanisms }) => ({
   title: "Add a user",
   action: "Add user",
   body: () => [
@@ -39,10 +38,9 @@ const addForm = () => ({
     select(
       "Mechanism",
       { name: "mechanism" },
-      MECHANISMS.map((name) => [name, name || "Default"]),
+      mechanisms.map((name) => [name, name]),
     ),
     passwordInput(),
-    muted("The default is the SCRAM mechanism that you are connected with, or else SCRAM-SHA-512."),
   ],
   submit: (field) =>
     post("alter-user", {
@@ -75,17 +73,16 @@ const deleteForm = ({ name }) => ({
   submit: (field) => post("alter-user", { name, confirm: field("confirm") }),
 });
 
-/** @type {(view: View, label: string, form: import("../dialog.js").Form) => Content} */
-const action = (view, label, form) =>
-  view.writes &&
-  guard(
-    button(label, () => openDialog(view, form)),
-    deniedOnCluster(view, "Alter"),
-  );
+/** @type {(view: View, label: string, open: () => void) => Content} */
+const action = (view, label, open) => view.writes && guard(button(label, open), deniedOnCluster(view, "Alter"));
 
 /** @type {Page} */
 export const usersPage = (view) => () => [
-  heading("Users", "Cluster", action(view, "Add user", addForm())),
+  heading(
+    "Users",
+    "Cluster",
+    action(view, "Add user", () => loadDialog(view, "Add a user", async () => addForm(await get("choices")))),
+  ),
   card(
     "",
     toolbar(searchBox(view, "Search users")),
@@ -105,15 +102,18 @@ export const usersPage = (view) => () => [
             title: "Access",
             cell: ({ name }) =>
               inline(
-                link("ACLs", "acls", { q: `User:${name}` }),
-                !deniedOnCluster(view, "DescribeConfigs") && link("Quotas", "quotas", { q: `user=${name}` }),
+                link("ACLs", "acls", { q: `"User:${name}"` }),
+                !deniedOnCluster(view, "DescribeConfigs") && link("Quotas", "quotas", { q: `"user=${name}"` }),
               ),
           },
           {
             title: "",
             style: "number",
             cell: (u) =>
-              inline(action(view, "Change password", passwordForm(u)), action(view, "Delete", deleteForm(u))),
+              inline(
+                action(view, "Change password", () => openDialog(view, passwordForm(u))),
+                action(view, "Delete", () => openDialog(view, deleteForm(u))),
+              ),
           },
         ]),
       ),

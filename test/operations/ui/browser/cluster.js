@@ -182,10 +182,8 @@ await step("reset offsets in Kafka and in ZooKeeper", async () => {
   for (const [kind, name] of Object.entries({ kafka: "analytics", zookeeper: "ledger" })) {
     await open(`group?kind=${kind}&name=${name}`);
     await see("h1", name);
-    await press("Reset offsets");
-    await press("Preview");
-    await see("dialog", "Stop its consumers");
-    await page.keyboard.press("Escape");
+    await page.getByRole("button", { name: "Reset offsets", disabled: true }).press("Enter");
+    await see("#toast p", "Stop its consumers");
   }
 });
 

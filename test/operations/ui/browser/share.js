@@ -16,10 +16,8 @@ await step("a group with a member", async () => {
   await see("tr", "worker-1", "127.0.0.1");
   await see("main", "Waiting", "In flight", "Dead-lettered", "Dropped");
   await checkLayout("share-group");
-  await press("Reset offsets");
-  await press("Preview");
-  await see("dialog", "Stop its consumers");
-  await page.keyboard.press("Escape");
+  await page.getByRole("button", { name: "Reset offsets", disabled: true }).press("Enter");
+  await see("#toast p", "Stop its consumers");
 });
 
 await step("reset and delete", async () => {
