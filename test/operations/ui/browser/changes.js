@@ -1,0 +1,371 @@
+// Takes every action through missing rights, a change since its preview, a lost response and a double click, and
+// compares what the page says with what the commands report. ONLY is a pattern that selects steps.
+import assert from "node:assert/strict";
+import { renameSync } from "node:fs";
+import {
+  CHANGES,
+  commit,
+  createTopic,
+  loginOf,
+  offsetsOf,
+  partitionsOf,
+  recordsOf,
+  register,
+  schemas,
+  schemaWith,
+} from "./change-table.js";
+import {
+  browser,
+  checkLayout,
+  command,
+  field,
+  follow,
+  open,
+  page,
+  paste,
+  press,
+  see,
+  setting,
+  step,
+} from "./harness.js";
+import { addLetters, previewQueue } from "./queues.js";
+
+/** @typedef {import("./change-table.js").Change} Change */
+
+const ON_KAFKA = setting("CLUSTER") === "Kafka";
+const UNKNOWN = "It is unknown whether the change was made.";
+const PATIENCE_MS = 60_000;
+
+assert.deepEqual(
+  new Set(CHANGES.map(({ route }) => route)),
+  new Set(setting("ROUTES").split(" ")),
+  "change-table.js must have a row for each action of server.go",
+);
+
+/** @type {typeof step} */
+const selected = async (name, run) => {
+  if (new RegExp(process.env.ONLY ?? "").test(name)) await step(name, run);
+};
+
+/**
+ * Returns a tab of a person, and the header of its session.
+ * @type {(tab: typeof page, user: string) => Promise<{ tab: typeof page, authorization: string }>}
+ */
+const logIn = async (tab, user) => {
+  await tab.goto(`${setting("UI")}#/nowhere`);
+  await tab.getByLabel("User", { exact: true }).fill(user);
+  await tab.getByLabel("Password", { exact: true }).fill("secret");
+  await tab.keyboard.press("Enter");
+  await tab.locator("aside", { hasText: user }).waitFor();
+  return { tab, authorization: `Bearer ${await tab.evaluate(() => sessionStorage.getItem("barnabas.token"))}` };
+};
+
+/** @type {(name: string, tab?: typeof page) => import("playwright-core").Locator} */
+const button = (name, tab = page) => tab.getByRole("button", { name, exact: true }).last();
+
+/**
+ * Opens a page anew, without the dialog and the data of the last one.
+ * @type {(route: string, tab?: typeof page) => Promise<void>}
+ */
+const visit = async (route, tab = page) => {
+  await tab.goto(`${setting("UI")}#/nowhere`);
+  await tab.getByText("There is no such page.").waitFor();
+  await tab.evaluate(() => document.querySelector("#toast")?.replaceChildren());
+  await tab.goto(`${setting("UI")}#/${route}`);
+};
+
+/**
+ * Brokers learn of a change one after another.
+ * @type {(read: () => string, want: string) => void}
+ */
+const awaitState = (read, want) => {
+  const deadline = Date.now() + PATIENCE_MS;
+  let state = read();
+  while (state !== want && Date.now() < deadline) state = read();
+  assert.equal(state, want, "the cluster's state");
+};
+
+const typeName = async () => {
+  const input = page.getByLabel(/^Type .* to confirm$/);
+  const label = await input.locator("..").innerText();
+  await input.fill(label.split(" ")[1] ?? "");
+};
+
+/**
+ * Returns the button that confirms a change.
+ * @type {(change: Change, name: string, click?: "click" | "dblclick") => Promise<import("playwright-core").Locator>}
+ */
+const prepare = async ({ page: route, opener, fill, action, typesName }, name, click = "click") => {
+  await visit(route(name));
+  if (opener) await button(opener)[click]();
+  await fill?.(name);
+  if (typesName) await typeName();
+  const confirm = page.locator(opener ? "dialog" : "main").getByRole("button", { name: action, exact: true });
+  await confirm.waitFor();
+  assert.equal(await page.locator("dialog[open]").count(), opener ? 1 : 0, "open dialogs");
+  return confirm;
+};
+
+/** @type {(change: Change, name: string) => Promise<void>} */
+const setUp = async (change, name) => {
+  await change.setUp?.(name);
+  awaitState(() => change.state(name), change.before);
+};
+
+/** @type {(route: string, handle: (request: import("playwright-core").Route) => Promise<void>) => Promise<unknown>} */
+const interceptOnce = (route, handle) => page.route(`**/api/${route}`, handle, { times: 1 });
+
+/** @type {(route: string) => Promise<unknown>} */
+const loseResponse = (route) => interceptOnce(route, (request) => request.fetch().then(() => request.abort()));
+
+/** @type {(tab: typeof page, name: string, reason: string) => Promise<void>} */
+const seeDisabled = async (tab, name, reason) => {
+  await button(name, tab).and(tab.locator("[aria-disabled]")).press("Enter");
+  await tab.locator("#toast p", { hasText: reason }).waitFor();
+};
+
+await logIn(page, "admin");
+const reader = await logIn(await browser.newPage(), "reader");
+reader.tab.setDefaultTimeout(PATIENCE_MS);
+createTopic("readable.a", "1\n2\n3\n");
+createTopic("b", "1\n2\n3\n");
+
+for (const change of CHANGES.filter(({ needsBarnabas }) => !needsBarnabas || !ON_KAFKA)) {
+  const { route, before, after, disturbance } = change;
+  const id = [route, change.variant].filter(Boolean).join("-");
+  const [first, second, third] = [`readable.${id}1`, `readable.${id}2`, `readable.${id}3`];
+
+  await selected(`${id} without all rights, and after another change`, async () => {
+    await setUp(change, first);
+    if (!change.isOffered) {
+      await visit(change.page(first), reader.tab);
+      await seeDisabled(reader.tab, change.opener || change.action, change.needs);
+      await visit("nowhere", reader.tab);
+    }
+
+    // The person has lost the right since the preview.
+    await interceptOnce(route, (request) =>
+      request.continue({ headers: { ...request.request().headers(), authorization: reader.authorization } }),
+    );
+    await (await prepare(change, first)).click();
+    await see(".notice.bad", "Nothing was changed.", change.needs);
+    assert.equal(change.state(first), before);
+
+    // No poll of the page can have seen this.
+    await interceptOnce(route, async (request) => {
+      await disturbance.run(first);
+      await request.continue();
+    });
+    await (await prepare(change, first)).click();
+    await see(".notice, #toast p", disturbance.says);
+    if (disturbance.says !== change.says) await see(".notice.bad", "Nothing was changed.");
+    awaitState(() => change.state(first), disturbance.state);
+  });
+
+  await selected(`${id} with a lost response`, async () => {
+    await setUp(change, second);
+    await loseResponse(route);
+    await (await prepare(change, second)).press("Enter");
+    await see(".notice.bad", UNKNOWN, "may have");
+    assert.equal(await page.locator("dialog button:not([type])").count(), 0, "buttons that repeat the change");
+    if (process.env.BARNABAS_SCREENSHOTS) await checkLayout(`unknown-${id}`);
+    awaitState(() => change.state(second), after);
+    if (change.state === offsetsOf) await see("main .notice", "may have changed the offsets", second, "b,0,1");
+  });
+
+  await selected(`${id} with double clicks`, async () => {
+    await setUp(change, third);
+    let requests = 0;
+    /** @param {import("playwright-core").Request} request */
+    const count = (request) => (requests += Number(request.url().endsWith(`/api/${route}`)));
+    page.on("request", count);
+    const confirm = await prepare(change, third, "dblclick");
+    if (process.env.BARNABAS_SCREENSHOTS) await checkLayout(`confirm-${id}`);
+    await confirm.dblclick();
+    await see(".notice, #toast p", change.says);
+    awaitState(() => change.state(third), after);
+    page.off("request", count);
+    assert.equal(requests, 1, "requests for the change");
+  });
+}
+
+await selected("a reset with Read on one of two topics moves neither", async () => {
+  commit("readable.half", "--topic readable.a --topic b", 1);
+  await visit("group?kind=kafka&name=readable.half", reader.tab);
+  await button("Reset offsets", reader.tab).click();
+  await reader.tab.locator("dialog .notice", { hasText: "needs Read on the topic b" }).waitFor();
+  assert.ok(await button("Preview", reader.tab).isDisabled());
+  await reader.tab.getByLabel("Topic", { exact: true }).selectOption("readable.a");
+  assert.ok(await button("Preview", reader.tab).isEnabled());
+  await visit("nowhere", reader.tab);
+
+  const output = paste(
+    `! barnabas groups reset-offsets readable.half --to-earliest --execute ${loginOf("reader")} 2>&1`,
+  );
+  assert.match(output, /needs Read on the topic b/);
+  assert.equal(offsetsOf("readable.half"), "a-0@1 b-0@1");
+});
+
+await selected("a reset of all topics includes a partition without an offset", async () => {
+  command("topics create grown --partitions 2 --replication-factor 1");
+  commit("grown", "--topic grown:0", 0);
+  await visit("group?kind=kafka&name=grown");
+  await press("Reset offsets");
+  await press("Preview");
+  await see("dialog tr", "grown-1", "First offset");
+  await typeName();
+  await page.keyboard.press("Enter");
+  await see("#toast p", "Reset the offsets");
+  assert.equal(offsetsOf("grown"), "grown-0@0 grown-1@0");
+});
+
+await selected("a replay is offered from all its rights, and sends nothing without one", async () => {
+  command("share-groups create shop.mailer --topic shop.mail --partitions 1");
+  command("share-groups create shop.mailer --topic readable.mail --partitions 1");
+  addLetters("shop.mailer", "shop.mail", ["first"]);
+  addLetters("shop.mailer", "readable.mail", ["second"]);
+  const { tab } = await logIn(await browser.newPage(), "alice");
+  await visit("share-group?name=shop.mailer", tab);
+  await seeDisabled(tab, "Replay dead letters", "needs Read on the topic dlq.shop.mailer");
+
+  command("acls add --allow-principal User:alice --operation Read --topic readable.mail --topic dlq.shop.mailer");
+  await button("Replay dead letters", tab).click();
+  await tab.locator("dialog .notice", { hasText: "needs Write on the topic readable.mail" }).waitFor();
+  assert.equal(recordsOf("shop.mail"), "");
+  await tab.close();
+});
+
+await selected("a canceled preview opens nothing", async () => {
+  /** @type {Promise<import("playwright-core").Route>} */
+  const held = new Promise((resolve) => void interceptOnce("topic-schemas?*", async (request) => resolve(request)));
+  await visit("topic?name=b");
+  await press("Produce record");
+  await see("dialog", "Loading");
+  await page.keyboard.press("Escape");
+  const answered = page.waitForEvent("requestfinished", (request) => request.url().includes("topic-schemas"));
+  await (await held).continue();
+  await answered;
+  await follow("Partitions");
+  await see("tr", "Leader");
+  assert.equal(await page.locator("dialog").count(), 0);
+});
+
+await selected("a change whose dialog was closed still reports its failure", async () => {
+  /** @type {Promise<import("playwright-core").Route>} */
+  const held = new Promise((resolve) => void interceptOnce("produce", async (request) => resolve(request)));
+  await visit("topic?name=b");
+  await press("Produce record");
+  await press("Produce");
+  await press("Close");
+  await (await held).abort();
+  await see("dialog[open]", UNKNOWN, "may have been stored");
+});
+
+await selected("an ACL means what was typed, or is rejected", async () => {
+  await visit("acls");
+  await press("Add ACL");
+  await field("Read").check();
+  for (const [principal, resource, reason] of /** @type {const} */ ([
+    ["user:bob", "orders", "Kafka spells it User:bob"],
+    ["User:bob", "  ", "name is missing"],
+    ["User:bob", "a*b", "not a wildcard"],
+  ])) {
+    await field("Principal").fill(principal);
+    await field("Resource name").fill(resource);
+    await page.keyboard.press("Enter");
+    await see("dialog .notice.bad", reason);
+  }
+  await field("Resource name").fill("shop.*");
+  await see("dialog", 'begins with "shop."');
+  await checkLayout("acl-prefix");
+  await page.keyboard.press("Enter");
+  await see("#toast p", "Added 1 ACL");
+
+  command("acls add --allow-principal User:bobby --operation Read --topic b");
+  command("users create bob --password-file -", "the-first-password");
+  await visit("users?q=bob");
+  await page.locator("tr").getByRole("link", { name: "ACLs" }).click();
+  await see("tr", "User:bob", "shop.", "Prefix");
+  await see("footer", "1 ACL");
+});
+
+await selected("the forms offer what the brokers accept", async () => {
+  await visit("users");
+  await press("Add user");
+  await field("Name").waitFor();
+  assert.deepEqual(await page.locator("dialog option").allInnerTexts(), ["SCRAM-SHA-512"]);
+  await visit("groups?q=none");
+  await press("Create queue");
+  assert.equal(await field("Attempts").getAttribute("max"), "10");
+});
+
+if (!ON_KAFKA) {
+  await selected("deleting a queue says what stays, and creating it what it inherits", async () => {
+    command("share-groups create again --topic again --partitions 1 --delay 15m");
+    addLetters("again", "again", ["1", "2"]);
+    await visit("share-group?name=again");
+    await press("Delete");
+    await see("dialog", "Its settings stay", "dlq.again keeps 2 dead letters");
+    await checkLayout("delete-queue");
+    await typeName();
+    await page.keyboard.press("Enter");
+    await see("h1", "Groups");
+    await previewQueue("again", "again");
+    await see("dialog", "inherits its settings, with a delay of 15 min", "left in topic dlq.again", "Create the group");
+    await checkLayout("inherited-queue");
+  });
+
+  await selected(
+    "a topic that validates by a subject guards its new versions, and is named before its deletion",
+    async () => {
+      register("checked", 1);
+      command("topics create checked --replication-factor 1 --config confluent.value.schema.validation=true");
+      command("acls add --allow-principal User:reader --operation Write --topic checked");
+      await visit("subject?name=checked-value", reader.tab);
+      await button("Register", reader.tab).and(reader.tab.locator("[title*='needs AlterConfigs']")).waitFor();
+      await visit("nowhere", reader.tab);
+
+      await visit("subject?name=checked-value");
+      await press("Delete");
+      await see("dialog .notice", "Topic checked validates by this subject");
+      await checkLayout("delete-validating-subject");
+      assert.match(paste(`barnabas schemas delete checked-value ${loginOf("admin")} 2>&1`), /topic checked validates/);
+    },
+  );
+
+  await selected("the registry's rejections are in words for a person", async () => {
+    schemas("register open --type JSON -f -", '{"type":"object"}');
+    await visit("subject?name=open");
+    await field("New schema").fill('{"type":"object","properties":{"id":{"type":"string"}}}');
+    await press("Check compatibility");
+    await see(".notice.bad", "Not compatible", "set the subject's compatibilityPolicy to LENIENT");
+
+    schemas("register part --type AVRO -f -", schemaWith(1));
+    schemas("register whole --type AVRO --reference Order=part:1 -f -", '{"type":"array","items":"Order"}');
+    await visit("subject?name=part");
+    await press("Delete");
+    await typeName();
+    await page.keyboard.press("Enter");
+    await see("dialog .notice.bad", "Another schema has a reference", "Nothing was changed.");
+  });
+
+  // This comes last, because the backup stays broken.
+  await selected("a topic that the backup has not copied is deleted only after a second confirmation", async () => {
+    renameSync(setting("BACKUP"), `${setting("SCRATCH")}/unmounted`);
+    createTopic("uncopied", "only here\n");
+    await open("topic?name=uncopied");
+    await press("Delete");
+    await typeName();
+    await page.keyboard.press("Enter");
+    await see("dialog", "The backup of uncopied is incomplete", "lost for good");
+    assert.equal(recordsOf("uncopied"), "only here");
+
+    await loseResponse("delete-topic");
+    await typeName();
+    await button("Delete without backup").dblclick();
+    await see("dialog", UNKNOWN, "may have been deleted");
+    awaitState(() => partitionsOf("uncopied"), "");
+  });
+}
+
+await browser.close();
