@@ -3,6 +3,7 @@ import { get, post } from "../api.js";
 import { Chart } from "../chart.js";
 import { loadDialog, openDialog } from "../dialog.js";
 import { h } from "../dom.js";
+import { holds } from "../facts.js";
 import { count } from "../format.js";
 import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
@@ -55,12 +56,16 @@ const previewForm = (id, { changes, impact }) => ({
   action: "Reset offsets",
   confirm: id.name,
   body: () => [
-    table(changes, [
-      { title: "Partition", style: "name", cell: (c) => `${c.topic}-${c.partition}` },
-      { title: "Current", style: "number", cell: (c) => count(c.current) },
-      { title: "New", style: "number", cell: (c) => count(c.offset) },
-      { title: "Effect", cell: effect },
-    ]),
+    h(
+      "div.entries",
+      {},
+      table(changes, [
+        { title: "Partition", style: "name", cell: (c) => `${c.topic}-${c.partition}` },
+        { title: "Current", style: "number titled", cell: (c) => count(c.current) },
+        { title: "New", style: "number titled", cell: (c) => count(c.offset) },
+        { title: "Effect", cell: effect },
+      ]),
+    ),
     impactDetails(impact),
   ],
   submit: (field) => withWayBack(impact, post("reset-offsets", { ...id, changes, confirm: field("confirm") })),
@@ -195,7 +200,7 @@ const offsetTable = (view, id, group) => {
     { noun: "partition", hint: "The group has no assignment and no committed offset yet." },
     [
       { title: "Topic", style: "name", cell: (p) => link(p.topic, "topic", { name: p.topic }) },
-      { title: "Partition", cell: (p) => p.partition },
+      { title: "Partition", style: "titled", cell: (p) => p.partition },
       {
         title: "Consumer",
         style: "name extra",
@@ -203,16 +208,15 @@ const offsetTable = (view, id, group) => {
       },
       {
         title: "Committed",
-        style: "number extra",
+        style: "number titled",
         cell: ({ topic, partition, currentOffset: at }) =>
           at === null ? muted("none") : link(count(at), "topic", { name: topic, partition, from: "offset", at }),
       },
-      { title: "End offset", style: "number extra", cell: (p) => count(p.logEndOffset) },
-      { title: "Lag", style: "number", cell: (p) => count(p.lag) },
+      { title: "End offset", style: "number titled", cell: (p) => count(p.logEndOffset) },
+      { title: "Lag", style: "number titled", cell: (p) => count(p.lag) },
       { title: "", style: "extra", cell: (p) => bar(p.lag ?? 0, highest, "Relative lag") },
       {
         title: "",
-        style: "extra",
         cell: (p) =>
           view.writes &&
           guard(
@@ -247,12 +251,14 @@ const memberTable = (members) =>
 
 /**
  * What "barnabas why --group" says. A response takes ten seconds, so the page does not wait for it.
- * @type {(view: View, id: GroupID) => Tag}
+ * @type {(view: View, id: GroupID, group: { members: Member[], totalLag: number }, offsets: unknown[]) => Tag}
  */
-export const lagReasons = (view, id) => {
-  const { data, error } = view.use("group-lag", id);
+export const lagReasons = (view, id, { members, totalLag }, offsets) => {
+  const { data, error, loading } = view.use("group-lag", id);
+  // The offsets of a group with members move all the time, which the explanation takes into account.
+  const facts = members.length > 0 ? "has members" : `${totalLag > 0} ${offsets.join()}`;
   if (error) return muted(`The lag cannot be explained now. ${error.message}`);
-  if (!data) return muted("Watching the group for ten seconds to explain its lag.");
+  if (!data || loading || !holds(data, facts)) return muted("Watching the group for ten seconds to explain its lag.");
   const isRecovering = data.reasons.every((reason) => reason.cause === "catching-up");
   return notice(isRecovering ? "good" : "warn", data.summary, ...data.reasons.map((reason) => h("p", {}, reason.text)));
 };
@@ -266,20 +272,25 @@ export const groupPage = (view) => {
     const offsets = resource.data?.offsets ?? [];
     return [
       heading(id.name, link("Groups", "groups"), view.writes && resource.data && actions(view, id, resource.data)),
-      loaded(resource, ({ state, members, assignmentStrategy, coordinator }) => [
+      loaded(resource, ({ state, members, totalLag, assignmentStrategy, coordinator }) => [
         stats({
           State: stateBadge(state),
           Members: count(members.length),
           Assignor: code(assignmentStrategy || "–"),
           Coordinator: code(coordinator),
         }),
-        lagReasons(view, id),
+        lagReasons(
+          view,
+          id,
+          { members, totalLag },
+          offsets.map((p) => p.currentOffset),
+        ),
         lag.draw(),
         offsets.some((p) => p.currentOffset === null && p.lag) &&
           muted(
             "A partition without a committed offset counts with all its records. A consumer that starts at the end skips them.",
           ),
-        card("Offsets", resource.data && offsetTable(view, id, resource.data)),
+        card("Offsets", resource.data && h("div.entries", {}, offsetTable(view, id, resource.data))),
         card(
           "Members",
           members.length > 0

@@ -2,14 +2,21 @@
 import { problemOf } from "../api.js";
 import { commandLine } from "../commands.js";
 import { h } from "../dom.js";
+import { time } from "../format.js";
 import { mayHaveChanged } from "../results.js";
 import { button, code, copyButton, muted, notice } from "../widgets.js";
 
 /**
- * That of the last change, which stays on every page until it is dismissed. A mistake is seldom noticed at once.
- * @type {Impact | undefined}
+ * The changes, the newest first. They stay on every page until they are dismissed. A mistake is seldom noticed at
+ * once, and after a second reset only the first one's way back leads to where the group was.
+ * @type {{ impact: Impact, at: number }[]}
  */
-let lastChange;
+let changes = [];
+
+/** @param {Impact} impact */
+const keep = (impact) => {
+  if (impact.old || impact.clear) changes = [{ impact, at: Date.now() }, ...changes];
+};
 
 /** @type {(impact: Impact) => Content} */
 export const impactDetails = ({ summary, old, restore, withoutOffset, clear, warning }) => [
@@ -40,24 +47,44 @@ export const impactDetails = ({ summary, old, restore, withoutOffset, clear, war
 export const withWayBack = async (impact, change) => {
   try {
     const result = await change;
-    lastChange = impact;
+    keep(impact);
     return result;
   } catch (error) {
-    if (mayHaveChanged(problemOf(error))) lastChange = { ...impact, isUncertain: true };
+    if (mayHaveChanged(problemOf(error))) keep({ ...impact, isUncertain: true });
     throw error;
   }
 };
 
 /** @type {(redraw: () => void) => Content} */
 export const wayBackBanner = (redraw) => {
-  if (!lastChange || (!lastChange.old && !lastChange.clear)) return false;
+  const [last, ...earlier] = changes;
+  if (!last) return false;
+
   const dismiss = () => {
-    lastChange = undefined;
+    changes = [];
     redraw();
   };
+  const folded = earlier.map(({ impact, at }) =>
+    h(
+      "details",
+      { key: at },
+      h(
+        "summary",
+        {},
+        `The earlier ${impact.isUncertain ? "attempt to change" : "change of"} ${impact.group}, at ${time(at).slice(11, 19)}`,
+      ),
+      h("div.stack", {}, impactDetails(impact)),
+    ),
+  );
   return notice(
     "info",
-    `You ${lastChange.isUncertain ? "may have " : ""}changed the offsets of ${lastChange.group}. This is shown until you dismiss it or reload the page.`,
-    h("div.stack", {}, impactDetails(lastChange), h("div", {}, button("Dismiss", dismiss))),
+    `You ${last.impact.isUncertain ? "may have " : ""}changed the offsets of ${last.impact.group}. This is shown until you dismiss it or reload the page.`,
+    h(
+      "div.stack",
+      {},
+      impactDetails(last.impact),
+      folded,
+      h("div", {}, button(earlier.length > 0 ? "Dismiss all" : "Dismiss", dismiss)),
+    ),
   );
 };

@@ -2,6 +2,7 @@
 import { get, post } from "../api.js";
 import { loadDialog } from "../dialog.js";
 import { h } from "../dom.js";
+import { holds } from "../facts.js";
 import { duration, plural, retention } from "../format.js";
 import { href } from "../view.js";
 import { bullets, button, input, muted, notice, pairs } from "../widgets.js";
@@ -27,8 +28,14 @@ const warningsNotice = (warnings) =>
     ),
   );
 
-/** @type {(name: string) => Content} */
-export const setupNotice = (name) => warningsNotice(setupWarnings.get(name) ?? []);
+/**
+ * The page cannot tell when a warning's cause has gone, so they last only for the visit that follows the setup.
+ * @type {(view: View, name: string) => Content}
+ */
+export const setupNotice = (view, name) => {
+  const warnings = setupWarnings.get(name) ?? [];
+  return holds(warnings, view) && warningsNotice(warnings);
+};
 
 /** @type {(plan: Endpoints["queue-plan"]) => Content} */
 const existence = ({ groupExists, queue: { group } }) => {

@@ -2,6 +2,7 @@
 import { get, post, problemOf } from "../api.js";
 import { loadDialog } from "../dialog.js";
 import { h } from "../dom.js";
+import { holds } from "../facts.js";
 import { count, plural } from "../format.js";
 import { inStoredOrder } from "../payload.js";
 import { failureNotice } from "../results.js";
@@ -14,6 +15,12 @@ import { button, inline, link, muted, notice } from "../widgets.js";
  * @type {Map<string, { busy?: string, done?: Replay, problem?: Problem, nothing?: Replay }>}
  */
 const replays = new Map();
+
+/**
+ * The latest visit of each queue's page. When a replay ends, that one must reload the counts for its outcome.
+ * @type {Map<string, View>}
+ */
+const visits = new Map();
 
 /** @type {(replay: Replay) => number} */
 const sentBy = ({ sent }) => Object.values(sent).reduce((sum, n) => sum + n, 0);
@@ -64,34 +71,34 @@ const effects = ({ sent, resumed, progressGroup, isolationRisk, compacted }) => 
     ),
 ];
 
-/** @type {(view: View, name: string, confirm: string, extent: object) => Promise<void>} */
-const run = async (view, name, confirm, extent) => {
+/** @type {(name: string, confirm: string, extent: object) => Promise<void>} */
+const run = async (name, confirm, extent) => {
   replays.set(name, { busy: "Replaying the dead letters. Closing this tab stops it." });
   try {
     replays.set(name, { done: await post("replay", { name, confirm, extent }) });
   } catch (error) {
     replays.set(name, { problem: problemOf(error) });
   }
-  view.refresh();
+  visits.get(name)?.refresh();
 };
 
-/** @type {(view: View, name: string, plan: Replay) => import("../dialog.js").Form} */
-const previewForm = (view, name, plan) => ({
+/** @type {(name: string, plan: Replay) => import("../dialog.js").Form} */
+const previewForm = (name, plan) => ({
   title: `Replay ${plural(sentBy(plan), "dead letter")} of ${name}?`,
   action: "Replay",
   confirm: plan.compacted.length > 0 ? name : undefined,
   body: () => [destinations("This sends", plan), sentBy(plan) > 0 && effects(plan), leftOut(plan)],
   submit: async (field) => {
-    void run(view, name, field("confirm"), plan.extent);
+    void run(name, field("confirm"), plan.extent);
     return { message: "Started the replay." };
   },
 });
 
-/** @type {(view: View, name: string) => ReturnType<import("../dialog.js").Form["submit"]>} */
-const preview = async (view, name) => {
+/** @type {(name: string) => ReturnType<import("../dialog.js").Form["submit"]>} */
+const preview = async (name) => {
   replays.delete(name);
   const plan = await get("replay-plan", { name });
-  if (sentBy(plan) + plan.skipped > 0) return previewForm(view, name, plan);
+  if (sentBy(plan) + plan.skipped > 0) return previewForm(name, plan);
   replays.set(name, { nothing: plan });
   return { message: "There is nothing to replay." };
 };
@@ -99,14 +106,13 @@ const preview = async (view, name) => {
 /** @type {(view: View, name: string, denial: string) => Tag} */
 export const replayButton = (view, name, denial) =>
   guard(
-    button("Replay dead letters", () =>
-      loadDialog(view, `Replay the dead letters of ${name}`, () => preview(view, name)),
-    ),
+    button("Replay dead letters", () => loadDialog(view, `Replay the dead letters of ${name}`, () => preview(name))),
     denial || (replays.get(name)?.busy ?? ""),
   );
 
-/** @type {(view: View, name: string) => Content} */
-export const replayNotice = (view, name) => {
+/** @type {(view: View, name: string, facts?: string) => Content} */
+export const replayNotice = (view, name, facts) => {
+  visits.set(name, view);
   const { busy, done, problem, nothing } = replays.get(name) ?? {};
   const dismiss = () => {
     replays.delete(name);
@@ -118,8 +124,9 @@ export const replayNotice = (view, name) => {
 
   if (busy) return notice("info", busy);
   if (problem) return failureNotice(problem, h("div", {}, button("Dismiss", dismiss)));
-  if (nothing) return outcome("info", "The queue has no dead letters to replay.", leftOut(nothing));
-  if (!done) return false;
+  if (nothing && holds(nothing, facts))
+    return outcome("info", "The queue has no dead letters to replay.", leftOut(nothing));
+  if (!done || !holds(done, facts)) return false;
 
   const details = [destinations("Sent", done), leftOut(done)];
   if (!done.stopped)

@@ -70,14 +70,21 @@ const actions = (view, name, group) => {
   ];
 };
 
+/**
+ * The facts of a replay's outcome, unless they are being loaded.
+ * @type {(resource: import("../view.js").Resource<ShareGroup>) => string | undefined}
+ */
+const letterCounts = ({ data, loading }) =>
+  data && !loading ? `${data.records.deadLettered} ${data.records.toReplay}` : undefined;
+
 /** @type {Page} */
 export const shareGroupPage = (view) => () => {
   const name = view.param("name");
   const resource = view.use("share-group", { name });
   return [
     heading(name, link("Share group", "groups"), view.writes && resource.data && actions(view, name, resource.data)),
-    setupNotice(name),
-    replayNotice(view, name),
+    setupNotice(view, name),
+    replayNotice(view, name, letterCounts(resource)),
     loaded(resource, (g) => [
       stats({
         State: stateBadge(g.state),
@@ -93,7 +100,12 @@ export const shareGroupPage = (view) => () => {
         "To replay": count(g.records.toReplay),
         Dropped: count(g.records.dropped),
       }),
-      lagReasons(view, { kind: "share", name }),
+      lagReasons(
+        view,
+        { kind: "share", name },
+        g,
+        g.offsets.map((p) => p.startOffset),
+      ),
       card(
         "Partitions",
         pagedTable(view, paginate(view, g.offsets), { noun: "partition", hint: "Start a share consumer." }, [

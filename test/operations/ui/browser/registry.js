@@ -14,6 +14,7 @@ import {
   see,
   step,
 } from "./harness.js";
+import { outdateNotices } from "./notices.js";
 import { failRegistry } from "./registry-outage.js";
 import { searchRecords } from "./search.js";
 
@@ -134,6 +135,7 @@ await step("validation is turned on for a topic that exists", async () => {
 });
 
 await searchRecords();
+await outdateNotices();
 await failRegistry();
 
 await browser.close();
