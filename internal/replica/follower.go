@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
@@ -29,15 +28,16 @@ func (p *Partition) following(epoch int32, f func(*storage.Log) error) error {
 	return f(p.log)
 }
 
-// prepareToFetch returns the log's error. Outside the ISR it first drops an unvalidated last batch.
+// prepareToFetch returns the log's error. A replica that cannot be elected first drops an unvalidated
+// last batch. One that can must keep it, since it may lead before it has fetched the batch again.
 // A crash alone can leave the first batch of an epoch unvalidated, and the leader may have died
 // since and lost it. So that batch stays until the leader has responded.
 func (c *followed) prepareToFetch(log *storage.Log) error {
 	p := c.p
 	log.StartOffset() // loads it
-	inISR := slices.Contains(p.view.Load().ISR, p.m.o.BrokerID)
-	c.awaitsLeader = !inISR && !c.leaderResponded && log.DoubtsLastEpoch()
-	if inISR || c.awaitsLeader {
+	electable := p.view.Load().electable(p.m.o.BrokerID)
+	c.awaitsLeader = !electable && !c.leaderResponded && log.DoubtsLastEpoch()
+	if electable || c.awaitsLeader {
 		return log.Err()
 	}
 	dropped, err := log.DropUnvalidated()

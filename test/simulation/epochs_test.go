@@ -114,3 +114,31 @@ func TestAFollowerKeepsAnUnvalidatedBatchUntilItsLeaderResponds(t *testing.T) {
 		return nil
 	})
 }
+
+// It may be elected before it has fetched that batch again, as when its disk is full.
+func TestAnEligibleFollowerKeepsAnUnvalidatedBatch(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		c.inOneSegment()
+		p, replicas := w.replicasOf(eventsTopic)
+		follower, other := replicas[1], replicas[2]
+		c.write(p, 2, time.Second)
+		w.shutDown(other)
+		c.write(p, 1, time.Second)
+		w.shutDown(follower)
+		dir := path.Dir(follower.partitionFiles(p, "*.log")[0])
+		w.mu.Lock()
+		follower.overwriteLocked(dir+"/leader-epoch-checkpoint", "0\n1\n0 0\n") // as after a crash
+		w.must(follower.disk.Remove(dir + "/barnabas.manifest"))
+		w.mu.Unlock()
+
+		w.startUp(follower)
+		wait(w.ctx, 10*time.Second)
+		if cut := follower.partitionFiles(p, "*.cut"); len(cut) > 0 {
+			return fmt.Errorf("the eligible follower has quarantined %v", cut)
+		}
+		w.startUp(other)
+		c.verify()
+		return nil
+	})
+}
