@@ -1,8 +1,11 @@
 package vfs
 
 import (
+	"runtime"
 	"syscall"
-	_ "unsafe" // for go:linkname
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // A goroutine in a system call keeps its share of GOMAXPROCS until the runtime's monitor thread takes
@@ -17,10 +20,25 @@ func entersyscallblock()
 func exitsyscall()
 
 func fdatasync(fd int) error {
-	if errno := blockingSyscall(syscall.SYS_FDATASYNC, uintptr(fd)); errno != 0 {
+	if _, errno := blockingSyscall(syscall.SYS_FDATASYNC, fd, nil, 0); errno != 0 {
 		return errno
 	}
 	return nil
+}
+
+// pwriteDirect is pwrite for a file that was opened with O_DIRECT, which waits for the disk.
+func pwriteDirect(fd int, p []byte, off int64) (int, error) {
+	n, errno := blockingSyscall(syscall.SYS_PWRITE64, fd, p, off)
+	if errno == syscall.EINVAL { // the disk's sectors are larger than a block
+		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETFL, 0); err != nil {
+			return 0, err
+		}
+		return unix.Pwrite(fd, p, off)
+	}
+	if errno != 0 {
+		return 0, errno
+	}
+	return n, nil
 }
 
 // blockingSyscall must neither grow the stack nor enter the runtime between the first and the last call.
@@ -28,9 +46,10 @@ func fdatasync(fd int) error {
 //go:nosplit
 //go:norace
 //go:noinline
-func blockingSyscall(number, fd uintptr) syscall.Errno {
+func blockingSyscall(number uintptr, fd int, p []byte, off int64) (int, syscall.Errno) {
 	entersyscallblock()
-	_, _, errno := syscall.RawSyscall(number, fd, 0, 0)
+	n, _, errno := syscall.RawSyscall6(number, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), uintptr(off), 0, 0)
 	exitsyscall()
-	return errno
+	runtime.KeepAlive(p)
+	return int(n), errno
 }

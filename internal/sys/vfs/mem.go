@@ -347,14 +347,15 @@ const (
 	// LoseUnsynced drops every byte and name that was not synced.
 	LoseUnsynced
 	// LoseSome drops or keeps each unsynced file, name and page by chance; a
-	// page that is lost inside a file reads as zeros or as it was before.
+	// page that is lost inside a file reads as zeros or as it was before. One that was
+	// overwritten can also keep only some of its sectors.
 	LoseSome
 	// ReorderRenames is LoseSome on a file system whose renames are atomic: a file that was
 	// renamed has either its old name or its new one, by chance.
 	ReorderRenames
 )
 
-const page = 4096
+const page, sector = 4096, 512
 
 // CrashClone returns a possible state of the tree after a crash, and leaves m
 // unchanged. rng is used for LoseSome and ReorderRenames only.
@@ -511,6 +512,7 @@ func (c *cloner) bytes(n *node) []byte {
 		if at < len(from) {
 			copy(out[at:min(at+page, size)], from[at:])
 		}
+		c.tear(out, n, at)
 	}
 	// unchanged bytes always survive
 	for i := 0; i < min(len(n.data), len(n.synced), size); i++ {
@@ -519,6 +521,18 @@ func (c *cloner) bytes(n *node) []byte {
 		}
 	}
 	return out
+}
+
+// tear mixes the old and the new sectors of a page that was overwritten, by chance.
+func (c *cloner) tear(out []byte, n *node, at int) {
+	end := at + page
+	if end > min(len(n.data), len(n.synced), len(out)) || bytes.Equal(n.data[at:end], n.synced[at:end]) || c.rng.IntN(4) > 0 {
+		return
+	}
+	for ; at < end; at += sector {
+		from := [...][]byte{n.data, n.synced}[c.rng.IntN(2)]
+		copy(out[at:at+sector], from[at:])
+	}
 }
 
 type memInfo struct {

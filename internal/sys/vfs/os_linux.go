@@ -27,6 +27,7 @@ func Changed(info fs.FileInfo) time.Time {
 type osFile struct {
 	fd     int
 	name   string
+	direct bool // O_DIRECT
 	closed atomic.Bool
 }
 
@@ -45,7 +46,7 @@ func openFile(name string, flag int, perm fs.FileMode) (File, error) {
 		if err != nil {
 			return nil, &fs.PathError{Op: "open", Path: name, Err: err}
 		}
-		return &osFile{fd: fd, name: name}, nil
+		return &osFile{fd: fd, name: name, direct: flag&unix.O_DIRECT != 0}, nil
 	}
 }
 
@@ -74,7 +75,7 @@ func (f *osFile) ReadAt(p []byte, off int64) (int, error) {
 func (f *osFile) WriteAt(p []byte, off int64) (int, error) {
 	done := 0
 	for done < len(p) {
-		n, err := unix.Pwrite(f.fd, p[done:], off+int64(done))
+		n, err := f.pwrite(p[done:], off+int64(done))
 		if err == unix.EINTR {
 			continue
 		}
@@ -87,6 +88,13 @@ func (f *osFile) WriteAt(p []byte, off int64) (int, error) {
 		done += n
 	}
 	return done, nil
+}
+
+func (f *osFile) pwrite(p []byte, off int64) (int, error) {
+	if f.direct {
+		return pwriteDirect(f.fd, p, off)
+	}
+	return unix.Pwrite(f.fd, p, off)
 }
 
 func (f *osFile) Size() (int64, error) {

@@ -21,20 +21,34 @@ type UncachedFile struct {
 	buf  *[]byte // from alignedBuffers; nil if reads go through the page cache
 }
 
-var alignedBuffers = sync.Pool{New: func() any {
-	b := make([]byte, directChunk+2*directAlignment)
+var alignedBuffers = sync.Pool{New: func() any { return new(AlignedBuffer(directChunk + directAlignment)) }}
+
+// AlignedBuffer returns memory that a disk can read and write without the page cache.
+func AlignedBuffer(size int) []byte {
+	b := make([]byte, size+directAlignment)
 	skip := int(-uintptr(unsafe.Pointer(&b[0])) % directAlignment)
-	return new(b[skip : skip+directChunk+directAlignment])
-}}
+	return b[skip : skip+size : skip+size]
+}
+
+// CreateUncached creates or empties a file whose writes bypass the page cache, where the platform and file
+// system allow that. They take whole blocks of 4 KiB from an AlignedBuffer, and still need Sync.
+func CreateUncached(fsys FS, name string) (File, error) {
+	f, _, err := openDirect(fsys, name, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	return f, err
+}
+
+func openDirect(fsys FS, name string, flag int) (f File, direct bool, err error) {
+	f, err = fsys.OpenFile(name, flag|directFlag, 0o644)
+	if !errors.Is(err, syscall.EINVAL) {
+		return f, directFlag != 0, err
+	}
+	f, err = fsys.OpenFile(name, flag, 0o644)
+	return f, false, err
+}
 
 // OpenUncached opens a file for reading.
 func OpenUncached(fsys FS, name string) (*UncachedFile, error) {
-	f, err := fsys.OpenFile(name, os.O_RDONLY|directFlag, 0)
-	direct := directFlag != 0
-	if errors.Is(err, syscall.EINVAL) {
-		direct = false
-		f, err = fsys.OpenFile(name, os.O_RDONLY, 0)
-	}
+	f, direct, err := openDirect(fsys, name, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
