@@ -42,6 +42,9 @@ const (
 	MaxSnapshot       = 1 << 30  // of some 23 million producers
 )
 
+// RedoFile has copies of the latest appends to the logs of a log directory; see package redo.
+const RedoFile = ".barnabas_redo"
+
 // KRaftDir is the name that an import gives to KRaft's metadata log.
 const KRaftDir = "barnabas.kraft"
 
