@@ -29,6 +29,10 @@ func (b *Broker) openStorage(ctx context.Context) error {
 	b.disks = b.admission.Disks(b.logFS(), b.info.LogDirs)
 	b.metadata = metadata.New()
 	b.newRetention()
+	// Beside an external ZooKeeper, Kafka must be able to take over after a power loss.
+	if b.redoBytes == 0 && b.config.Load().EmbeddedKeeper() {
+		b.redoBytes = storage.RedoBytes
+	}
 	manager, err := storage.Open(storage.Options{
 		FS: b.disks, BootID: b.bootID, Now: b.now, Stamp: b.stamp, Retention: b.retention,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
@@ -74,6 +78,7 @@ func (b *Broker) openStorage(ctx context.Context) error {
 		LeaderIsComplete: b.leaderIsComplete,
 		CompactionLimit:  b.mirrors.CleanupLimit,
 		BackupLag:        b.backupLag,
+		RedoBytes:        b.redoBytes,
 		MaxOpenFiles:     b.descriptors.Files,
 		Logger:           b.log.With("part", "storage"),
 	})

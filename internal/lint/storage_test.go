@@ -20,7 +20,7 @@ var partitionWriters = []string{
 // has left a log.
 var logDirectoryWriters = []string{
 	"cancelStranded", "creationFailed", "detach", "distrustPageCache", "markClean", "moveAside",
-	"persistSetAside", "prepareSetAside", "probeSpace", "readMarkers", "removeNow", "rescueHeld",
+	"persistSetAside", "prepareSetAside", "probeSpace", "readMarkers", "removeNow", "removeRedo", "rescueHeld",
 	"resumeMoves", "retire", "save", "saveBootID", "saveFlags",
 }
 

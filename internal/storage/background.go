@@ -16,6 +16,7 @@ func (m *Manager) Tick(now time.Time) {
 	m.retainWithStaleConfig(now)
 	for _, d := range m.dirs {
 		d.writeBack()
+		d.maintainRedo(m.stop)
 		d.work(&m.o)
 		d.writeFirstIndexes(func(time.Time) bool { return true })
 	}

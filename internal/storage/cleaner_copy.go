@@ -179,6 +179,9 @@ func (r *cleanerRun) install(group []*segment.Segment, made *segment.Segment) er
 func (l *Log) replaceSegments(at, n int, made *segment.Segment, list func(*manifest.Segment) error) error {
 	segs := l.segments.All()
 	end := segs[at+n].Base
+	if err := l.voidEntriesBelow(end); err != nil {
+		return err
+	}
 	if err := l.checkpointThrough(end); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // CommitEnd returns the offset up to which this replica's records may count as
-// replicated: the log end offset, or the flushed offset with flush.messages=1, for
+// replicated: the log end offset, or that of the durable records with flush.messages=1, for
 // log.flush.visible.topics, and while a transactional batch waits for its fsync.
 // After a clean shutdown it does not load the log.
 func (l *Log) CommitEnd() int64 {
@@ -16,27 +16,58 @@ func (l *Log) CommitEnd() int64 {
 	if l.flushFirst(l.config.Load()) {
 		due = end
 	}
-	if flushed := l.flushed.Load(); flushed < due {
-		return min(flushed, end)
+	inRedo := l.inRedo.Load() // before flushed, which rises before this is reset
+	if durable := max(inRedo, l.flushed.Load()); durable < due {
+		return min(durable, end)
 	}
 	return end
 }
 
 // Commit returns once CommitEnd has reached the log end offset at the time of the call. Concurrent
-// calls share an fsync, during which one of the slots is held. ctx ends only the wait for that.
+// calls share an fsync. If that is the log's own, it holds one of the slots. ctx ends only the wait for that.
 func (l *Log) Commit(ctx context.Context, slots semaphore.Semaphore) error {
 	end := l.EndOffset()
-	if l.CommitEnd() >= end {
+	if l.commitShared(end) {
 		return nil
 	}
-	return slots.Do(ctx, func() error { return l.flushTo(end) })
+	return slots.Do(ctx, func() error { return l.commitAlone(end) })
 }
 
 // syncForCommit returns once the records below an offset have the fsync that CommitEnd waits for, if
 // any. A duplicate needs it too, since its original may still be waiting.
 func (l *Log) syncForCommit(below int64) error {
-	if l.flushFirst(l.config.Load()) {
-		return l.flushTo(below)
+	if !l.flushFirst(l.config.Load()) {
+		return l.syncTransactions(below)
 	}
-	return l.syncTransactions(below)
+	if l.commitShared(below) {
+		return nil
+	}
+	return l.commitAlone(below)
+}
+
+// commitShared reports whether CommitEnd has reached an offset, after trying the redo file.
+func (l *Log) commitShared(offset int64) bool {
+	if w := l.dir().redo.writer.Load(); w != nil && l.CommitEnd() < offset && l.mayShareFsync() {
+		w.share(l)
+	}
+	return l.CommitEnd() >= offset
+}
+
+// commitAlone fsyncs the log itself.
+func (l *Log) commitAlone(offset int64) error {
+	file := &l.dir().redo
+	if !file.inUse() {
+		defer file.countAlone()()
+		return l.flushTo(offset)
+	}
+
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	switch {
+	case l.flushed.Load() >= offset:
+		return nil
+	case l.state.Load() != loaded:
+		return ErrClosed
+	}
+	return l.syncAndAllowEntries()
 }

@@ -14,6 +14,7 @@
 //	partdir        a partition's directory: changes to its entries, and their fsyncs
 //	snapshot       the files of producer snapshots
 //	rollmark       the mark that lets a log roll without an fsync
+//	redo           the file through which logs share an fsync, and its markers
 //	listing        writing the manifest and its journal
 //	disk           whether a log directory is online, and how it is synced
 //	space          its free space
@@ -48,6 +49,7 @@
 //	                   search.go
 //	flushing           flush.go flush_quiet.go flush_stagger.go fsync_before_ack.go fsync_flags.go
 //	                   commit.go writeback.go first_indexes.go
+//	shared fsyncs      redo_file.go redo_write.go redo_log.go redo_replay.go
 //	periodic work      background.go
 //	loading            load.go loader.go recover.go lastbatch.go spans_import.go
 //	restarts and loss  shutdown.go previous_run.go pagecache.go lost_tail.go lost_since_shutdown.go
@@ -85,7 +87,7 @@
 // and deleting logs) and logDir.checkpoints (checkpoint files) serialize slow work and
 // are held over its I/O. Appends to and reads of a loaded log do not take them, except
 // for the fsyncs of flush.messages, of transactions and of a new topic id. A roll waits for an fsync only in
-// a replicated log that has no mark yet, or over a gap (roll_without_fsync.go). Manager.mu guards
+// a replicated or fsynced log that has no mark, or over a gap (roll_without_fsync.go). Manager.mu guards
 // the table of logs and is never held over I/O.
 //
 // Order: Manager.changing, Log.flusher, Log.maintenance (of a log, then of its copy),
@@ -137,7 +139,7 @@
 //     Options.MayExpireTombstones has confirmed that every online replica has it.
 //  19. A recovery that is interrupted is repeated with the same checks and leaves no
 //     gap: the boot id is written last, and segments are removed from the end.
-//  20. A power loss leaves a prefix of a replicated log: a segment is synced before
+//  20. A power loss leaves a prefix of a replicated or fsynced log: a segment is synced before
 //     the next one is created, unless the log's mark lets recovery recognize the gap.
 //  21. Log.Compaction is durable before the log lacks a tombstone or marker that it
 //     covers, whether the cleaner removes it or a leader's has. It changes between the
@@ -181,4 +183,10 @@
 //  44. A repair that makes a log whole also corrects what a replay of that segment has left in the producer
 //     state, unless the new segment lacks purged batches; see repair_producers.go.
 //  45. After a crash, no fsynced record depends on a name or topic id that the previous run has left unsynced.
+//  46. Beyond the flushed offset, CommitEnd counts only durable entries of the redo file. They continue the
+//     fsynced bytes of one segment without a hole, and are overwritten only after its next fsync.
+//  47. Before anything but an append changes that segment or its directory, the log is fsynced and its
+//     marker durably replaced. An entry whose write overlaps that does not count.
+//  48. The checkpoint has the flag of the redo file from before its first entry until all are durable in
+//     their segments. No log is loaded between a crash and then.
 package storage

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/redo"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -81,6 +82,9 @@ func (l *Log) blank() bool {
 	}
 	return !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		if name := e.Name(); name == layout.PartitionFile || name == successorFile || name == layout.EpochFile {
+			return false
+		}
+		if _, isMarker := redo.ParseMarker(e.Name()); isMarker {
 			return false
 		}
 		info, err := e.Info()

@@ -3,6 +3,7 @@ package storage
 import (
 	"time"
 
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -24,33 +25,49 @@ func (d *logDir) flushQuiet() {
 		return
 	}
 
+	for _, l := range logs {
+		l.unsyncedAt.Store(0) // first, so that a later append schedules another flush
+	}
+	for _, l := range d.syncTogether(logs) {
+		d.enqueueSoon(l)
+	}
+}
+
+// syncTogether makes the records of many logs durable with one sync of the file system. It returns the
+// logs that this has not covered, which are all if they are few.
+func (d *logDir) syncTogether(logs []*Log) (missed []*Log) {
+	if len(logs) <= disk.FewLogs {
+		return logs
+	}
+
 	// The ends are noted first, because the sync covers only what was written before it began.
 	ends, changes := make([]int64, len(logs)), make([]uint64, len(logs))
 	for i, l := range logs {
 		l.maintenance.Lock()
-		l.unsyncedAt.Store(0) // first, so that an append after the next line schedules another flush
+		l.checkRedoMarker()
 		ends[i], changes[i] = l.segments.End(), l.changes.Load()
 		l.maintenance.Unlock()
 	}
 
 	began := time.Now()
-	synced := d.SyncWhole(len(logs))
-	if synced {
-		d.observeFlush(began)
+	if !d.SyncWhole(len(logs)) {
+		return logs
 	}
+	d.observeFlush(began)
 
 	device := vfs.Device(d.FS(), d.Path())
 	for i, l := range logs {
-		covered := synced && l.isOn(device)
+		covered := l.isOn(device)
 		l.maintenance.Lock()
 		movedOrTruncated := l.dir() != d || l.changes.Load() != changes[i]
 		if !covered || movedOrTruncated {
-			d.enqueueSoon(l)
+			missed = append(missed, l)
 		} else if d.Online() {
 			l.flushed.Store(max(l.flushed.Load(), ends[i]))
 		}
 		l.maintenance.Unlock()
 	}
+	return missed
 }
 
 // isOn reports whether the log is written to a file system. Its directory can be a mount point, and

@@ -219,7 +219,11 @@ func (m *Manager) openDir(d *logDir) error {
 	if err != nil {
 		return err
 	}
+	if err := d.replayRedo(); err != nil {
+		return err
+	}
 	m.voidFlags(d)
+	d.removeRedo()
 	for _, tp := range f.partitions {
 		l := m.foundLog(&f, tp, newHome(d, tp.String()))
 		if other, ok := m.mu.logs[tp]; ok {
@@ -251,6 +255,9 @@ func (m *Manager) foundLog(f *found, tp wire.TopicPartition, at *home) *Log {
 		found.start, found.startChecked = f.starts[tp], f.starts[tp] == 0 || at.dir.cleanAt.IsZero()
 	}
 	l.useCheckpoints(found, f.hws[tp])
+	if at.dir.redo.torn { // it may have been this log's entry
+		l.lostTail.raise(tailDropped)
+	}
 	l.visible = m.flushedFirst(tp)
 	l.cleaned.Store(cleanedBefore(f.cleaned, tp))
 	return l
@@ -271,7 +278,8 @@ func (m *Manager) topic(name string) *config.Topic {
 }
 
 // start launches one goroutine for periodic tasks, two for retention and removals, and
-// eight per directory, for writeback, new epochs, ids and indexes, free space and its flushes. Close stops them.
+// nine per directory, for writeback, new epochs, ids and indexes, free space, its flushes and its redo file.
+// Close stops them.
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
 	m.startScrubbers()
@@ -308,6 +316,7 @@ func (m *Manager) start() {
 		m.wg.Go(func() { m.onSignal(d.flushes.Ready(), func() { d.dispatch(&m.o, inParallel) }) })
 		m.wg.Go(func() { m.onSignal(d.grown.Ready(), d.writeBack) })
 		m.wg.Go(func() { m.onSignal(d.begun.Ready(), d.saveBegunEpochs) })
+		m.wg.Go(func() { m.onSignal(d.redo.filled.Ready(), func() { d.maintainRedo(m.stop) }) })
 		m.wg.Go(func() { m.onSignal(d.measure, d.checkSpace) })
 		m.wg.Go(func() { m.onSignal(d.newIDs, d.syncNewTopicIDs) })
 		m.wg.Go(func() { m.onSignal(d.quiet.Ready(), d.flushQuiet) }) // it waits for other programs' writes too
@@ -438,6 +447,9 @@ func newEmptyLog(tp wire.TopicPartition, at *home, id wire.UUID, c *config.Topic
 	if err := l.files().Create(); err != nil {
 		return nil, err
 	}
+	if err := l.markIfRedoInUse(); err != nil {
+		return nil, err
+	}
 	if id.IsZero() {
 		l.topicID.Found(id)
 	} else if err := l.topicID.Write(l.files(), id); err != nil {
@@ -552,6 +564,7 @@ func (m *Manager) syncAtOnce(logs []*Log) {
 
 func (m *Manager) closeDir(d *logDir) error {
 	d.EndBulk()
+	d.stopRedo()
 	if !d.Online() && d.notified.Load() { // failed earlier, so not a shutdown error
 		d.log.Warn("skipping clean shutdown marker for offline log directory", "dir", d.Path())
 		return nil
@@ -561,6 +574,9 @@ func (m *Manager) closeDir(d *logDir) error {
 	}
 	if err := d.saveLastCheckpoints(); err != nil {
 		return err
+	}
+	if d.redo.tried && !d.unfinished.Load() {
+		d.removeRedo()
 	}
 	for _, l := range d.logs() {
 		if l.dir() == d && l.state.Load() == broken {

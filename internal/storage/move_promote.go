@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -72,6 +73,10 @@ func (m *Manager) promote(mv *move) error {
 			c.skipTo(l.segments.End())
 			break
 		}
+	}
+
+	if err := l.voidEntriesBelow(segment.MaxOffset); err != nil {
+		return err
 	}
 
 	// The copy is durable, with all of the log's state, before it takes the partition's name (invariant 13).
@@ -156,6 +161,9 @@ func (c *Log) inheritState(l *Log) error {
 	}
 	c.listing().SetDue(c.segments.End() > 0)
 	c.cleaned.Store(l.cleaned.Load()) // for its manifest
+	if err := c.markIfRedoInUse(); err != nil {
+		return err
+	}
 	if err := c.checkpointHeld(true); err != nil {
 		return err
 	}

@@ -65,6 +65,9 @@ type Options struct {
 	BootID string
 	// MaxOpenFiles bounds the files kept open for later use; 0 means 512.
 	MaxOpenFiles int
+	// RedoBytes is the size of the file through which the logs of a directory share their fsyncs, if all
+	// topics need those; 0 means none. The previous run's file is replayed either way.
+	RedoBytes int64
 	// MemoryLimit is the process's, of which the cleaner takes a part; 0 means none.
 	MemoryLimit int64
 	// Cores is how many processors the process may use, for the number of cleaner threads. Optional.

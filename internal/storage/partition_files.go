@@ -3,6 +3,7 @@ package storage
 import (
 	"barnabas/internal/storage/listing"
 	"barnabas/internal/storage/partdir"
+	"barnabas/internal/storage/redo"
 	"barnabas/internal/storage/rollmark"
 	"barnabas/internal/storage/snapshot"
 )
@@ -15,6 +16,7 @@ type home struct {
 	snapshots snapshot.Files
 	mark      rollmark.Mark
 	listing   listing.Writer
+	marker    redo.Marker
 }
 
 // newHome returns the home of that name in a log directory. It does no I/O.
@@ -24,6 +26,7 @@ func newHome(d *logDir, name string) *home {
 	h.snapshots.Init(&h.files)
 	h.mark.Init(&h.files)
 	h.listing.Init(&h.files)
+	h.marker.Init(&h.files)
 	return h
 }
 
@@ -32,4 +35,5 @@ func (l *Log) files() *partdir.Dir        { return &l.home.Load().files }
 func (l *Log) snapshots() *snapshot.Files { return &l.home.Load().snapshots }
 func (l *Log) mark() *rollmark.Mark       { return &l.home.Load().mark }
 func (l *Log) listing() *listing.Writer   { return &l.home.Load().listing }
+func (l *Log) redoMarker() *redo.Marker   { return &l.home.Load().marker }
 func (l *Log) path() string               { return l.files().Path() }

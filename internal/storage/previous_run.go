@@ -81,7 +81,8 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		// An unreadable marker counts as a missing one.
 		clean, _ := vfs.Exists(fsys, filepath.Join(dir, layout.CleanFile))
 		s.crashed = s.crashed || !clean
-		if same, _ := samePageCache(fsys, dir, bootID); !clean && !same {
+		same, _ := samePageCache(fsys, dir, bootID)
+		if !clean && !same {
 			s.noMountID = s.noMountID || hasOnlyBootID(fsys, dir, bootID)
 			reason := "the machine restarted without a clean shutdown, or the volume failed or was remounted"
 			if onlyMountIDChanged(fsys, dir, bootID) {
@@ -97,6 +98,9 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
 			offsets, err := file.Read()
 			s.trustFlags(fsys, dir, file.Flags())
+			if file.Flags()&checkpoint.UsesRedo != 0 && !same {
+				s.judgeRedo(fsys, dir)
+			}
 			if err != nil {
 				s.Distrust(dir, name+" is unreadable")
 			}
@@ -188,13 +192,6 @@ func (s Survey) Synced() (logs []wire.TopicPartition) {
 		logs = slices.AppendSeq(logs, maps.Keys(listed))
 	}
 	return logs
-}
-
-// Exposed reports whether a log can have lost its newest records without any sign: the
-// previous run crashed, and the log acknowledges records that it has not fsynced.
-func (s Survey) Exposed(m *Manager, tp wire.TopicPartition) bool {
-	l, ok := m.Log(tp)
-	return s.crashed && ok && !l.flushFirst(l.config.Load())
 }
 
 // Shrunk reports whether a log is missing, was truncated by recovery or ends below its checkpoints.

@@ -193,6 +193,10 @@ func (l *Log) listSkipped(from, end int64) error {
 // log start offset. The caller holds maintenance, and has updated the skipped segments.
 func (rp *repairer) replacePrefix(n int, missing []manifest.Segment, state manifest.State, start int64) error {
 	l := rp.log
+	if err := l.voidEntriesBelow(l.segments.All()[n].Base); err != nil {
+		return err
+	}
+
 	var placed []*segment.Segment
 	for _, entry := range missing {
 		s := l.files().NewSegment(entry.Base, l.dir().now().UnixMilli())

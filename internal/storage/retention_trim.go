@@ -200,6 +200,9 @@ func (t *trim) seal(now int64) error {
 	if err != nil {
 		return err
 	}
+	if err := l.voidEntriesBelow(t.old.Base + 1); err != nil {
+		return err
+	}
 	if err := l.checkpointHeld(false); err != nil {
 		return err
 	}

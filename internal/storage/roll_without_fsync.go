@@ -126,7 +126,7 @@ func (l *Log) appendOverGap(set []byte, sum segment.Summary) (AppendInfo, error)
 	return l.appendFollowerLocked(set, sum)
 }
 
-// syncBeforeRoll makes the active segment of a replicated log without a mark durable
+// syncBeforeRoll makes the active segment of a replicated or fsynced log without a mark durable
 // before another follows it. Appends are blocked and mu is not held.
 func (l *Log) syncBeforeRoll() error {
 	if !l.rollNeedsSync() {
@@ -141,5 +141,6 @@ func (l *Log) syncBeforeRoll() error {
 
 func (l *Log) rollNeedsSync() bool {
 	unsynced := l.segments.Active().Size.Load() > 0 && l.flushed.Load() < l.segments.End()
-	return unsynced && l.replicated.Load() && !l.mark().Durable()
+	gapMatters := l.replicated.Load() || l.SyncsEachAppend() // no power loss may leave a sign of loss in the latter
+	return unsynced && gapMatters && !l.mark().Durable()
 }

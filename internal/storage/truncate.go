@@ -104,6 +104,9 @@ func (l *Log) truncate(offset int64, cause truncationCause) error {
 	if offset >= l.segments.End() {
 		return nil
 	}
+	if err := l.voidEntriesBelow(segment.MaxOffset); err != nil {
+		return err
+	}
 	if err := l.dropMark(); err != nil { // the log may come to end in a gap, or below its mark
 		return err
 	}
@@ -372,6 +375,10 @@ func (l *Log) restartHeld(offset, shared int64) error {
 //
 // It sets nothing aside: a caller that must keep the records does that first.
 func (l *Log) restartAt(offset, shared int64) error {
+	if err := l.voidEntriesBelow(segment.MaxOffset); err != nil {
+		return err
+	}
+
 	// The mark, the manifest and a higher log start offset describe the old segments, and change before those go.
 	// After a crash, loading would otherwise report the segments as missing, or drop the next records.
 	if err := l.dropMark(); err != nil {

@@ -179,7 +179,6 @@ func (m *machine) losePageCacheLocked(rng *random) {
 	disk := m.disk.CrashClone(pick(rng, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome, vfs.KillProcess), rng.Rand)
 	m.w.must(disk.SyncAll("/")) // what has survived was on the disk
 	m.damageLocked(disk)
-	m.noteMissingEmptyLogsLocked()
 }
 
 func powerLoss(m *machine, rng *random, d time.Duration) {

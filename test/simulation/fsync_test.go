@@ -51,7 +51,7 @@ func defaultFsync() fsyncMode {
 	return fsyncMode{transactions: true, everything: true, properties: properties}
 }
 
-// noteMissingEmptyLogsLocked is called after a power loss. A log's directory need not be durable before its first
+// noteMissingEmptyLogsLocked is called before each start. A log's directory need not be durable before its first
 // record, and a broker cannot tell that from one that was removed.
 func (m *machine) noteMissingEmptyLogsLocked() {
 	for _, p := range m.w.tree.partitions() {

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/redo"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -121,6 +122,7 @@ func (m *machine) launchLocked() {
 		f()
 	}
 	m.beforeStart = nil
+	m.noteMissingEmptyLogsLocked()
 	p := &process{m: m, net: m.w.net.endpoint(m.host), exited: make(chan struct{})}
 	p.ctx, p.terminate = context.WithCancel(context.Background())
 	m.process = p
@@ -129,7 +131,7 @@ func (m *machine) launchLocked() {
 		FS: processFS{vfs.NewFaulty(m.disk, p.beforeIO), m, m.disk}, Listen: p.net.Listen, Dial: p.net.Dial,
 		BootID: fmt.Sprintf("boot-%d-%d", m.host, m.boots), Now: m.now, TierStore: m.w.remote.store(),
 		Backup: m.w.backups.settings(), ClockValidFrom: time.Unix(0, 0), // synctest's clock begins in 2000
-		ZooKeeperBatchSize: m.w.batchSize,
+		ZooKeeperBatchSize: m.w.batchSize, RedoBytes: 2 * redo.MinSize,
 	}
 	m.w.running.Go(func() { p.run(o) })
 }

@@ -144,6 +144,9 @@ func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
 	return offsets, nil
 }
 
+// WasRead reports, after Read, whether the file exists and could be parsed.
+func (c *OffsetFile) WasRead() bool { return c.last != nil }
+
 // MayContain reports whether the file has an entry for tp, or could have one after a
 // power loss.
 func (c *OffsetFile) MayContain(tp wire.TopicPartition) bool {

@@ -15,6 +15,7 @@ type Flags uint8
 const (
 	SyncsTransactions Flags = 1 << iota // each transactional batch is durable before it counts as replicated
 	SyncsAll                            // so is each batch of every log, present or future
+	UsesRedo                            // and some only in the redo file
 )
 
 var flagEntries = []struct {
@@ -22,11 +23,18 @@ var flagEntries = []struct {
 	name wire.TopicPartition
 }{
 	{SyncsAll, wire.TopicPartition{Topic: "#fsync-all"}},
+	{UsesRedo, wire.TopicPartition{Topic: "#redo"}},
 	{SyncsTransactions, wire.TopicPartition{Topic: "#fsync-transactions"}},
 }
 
-// Flags returns what Read has found, or SaveFlags has set.
+// Flags returns what Read has found, or SetFlags has set.
 func (c *OffsetFile) Flags() Flags { return c.flags }
+
+// SetFlags chooses the flags of the next Write.
+func (c *OffsetFile) SetFlags(flags Flags) {
+	c.outdated = c.outdated || c.flags != flags
+	c.flags = flags
+}
 
 // SaveFlags durably replaces the flags, and keeps the offsets that were read. After an error, the next
 // Write makes the change.
@@ -34,8 +42,7 @@ func (c *OffsetFile) SaveFlags(flags Flags) error {
 	if c.flags == flags {
 		return nil
 	}
-	c.flags = flags
-	c.outdated = true
+	c.SetFlags(flags)
 	return c.Write(slices.Values(c.last), true)
 }
 
@@ -47,10 +54,16 @@ func takeFlags(offsets map[wire.TopicPartition]int64) (flags Flags) {
 			delete(offsets, e.name)
 		}
 	}
+	if flags&UsesRedo != 0 {
+		flags |= SyncsTransactions
+	}
 	return flags
 }
 
 func (f Flags) appendEntries(entries []Entry) []Entry {
+	if f&UsesRedo != 0 { // a release that does not replay the file would trust this flag
+		f &^= SyncsTransactions
+	}
 	for _, e := range flagEntries {
 		if f&e.flag != 0 {
 			entries = append(entries, Entry{Partition: e.name})
