@@ -42,7 +42,7 @@ func (r *results) secureTables() string {
 		r.byFigure([]string{barnabas, noFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...),
 		"The disk's *floor* is the records/s of a program that only appends and fsyncs three copies of the same batches. " +
 			"A producer has at most five batches of a partition in flight, so one fsync can cover no more. " +
-			"The last two rows write a single journal for each node, which Barnabas does not.\n",
+			"The last two rows write a single file for each node.\n",
 		r.byFigure([]string{floor, slowFloor},
 			figure{"3 × 48 files, an fsync for each batch", "disk-files", rate},
 			figure{"3 × 48 files, an fsync for five batches", "disk-files-pipelined", rate},

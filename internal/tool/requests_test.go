@@ -76,7 +76,7 @@ func TestPagesHaveTheTableOfAdministrativeRequests(t *testing.T) {
 func TestEveryCommandThatChangesAnythingIsAudited(t *testing.T) {
 	privilegedReads := []string{"backup.list", "restore.access", "restore.preview", "debug.collect"}
 	readsBetweenBrokers := strings.Fields(`controller.list-reassignments controller.sync cut.offsets fsync.settings mirror.bounds
-		mirror.check mirror.defaults mirror.groups mirror.report mirror.shares mirror.writes release restore.defaults`)
+		mirror.check mirror.defaults mirror.groups mirror.report mirror.shares mirror.writes release restore.defaults teams.bytes`)
 	for _, c := range command.All() {
 		mayChange := !slices.Contains([]command.Access{command.Describe, command.DescribeAndDescribeConfigs, command.Anyone}, c.Access)
 		switch {
