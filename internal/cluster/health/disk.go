@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/znode"
 )
@@ -182,8 +183,15 @@ func (d *Disk) WatchRead(name string, read func() error) {
 	d.observe("read", name, read())
 }
 
-// OpenFile watches segment files, including those that the cleaner is writing.
+// OpenFile watches segment files, including those that the cleaner is writing, and the redo file.
 func (d *Disk) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	if filepath.Base(name) == layout.RedoFile {
+		f, err := d.FS.OpenFile(name, flag, perm)
+		if err != nil {
+			return nil, err
+		}
+		return redoFile{f, d}, nil
+	}
 	if !strings.Contains(filepath.Base(name), ".log") {
 		return d.FS.OpenFile(name, flag, perm)
 	}
@@ -234,6 +242,22 @@ func (f *segmentFile) Reserve(off, size int64) error {
 
 // Sync is only timed: an error takes the log directory offline.
 func (f *segmentFile) Sync() error {
+	defer f.d.syncs.begin().Add(-1)
+	return f.File.Sync()
+}
+
+// redoFile stands in for the fsyncs of segments. Its writes bypass the page cache, and so are timed like those.
+type redoFile struct {
+	vfs.File
+	d *Disk
+}
+
+func (f redoFile) WriteAt(p []byte, off int64) (int, error) {
+	defer f.d.syncs.begin().Add(-1)
+	return f.File.WriteAt(p, off)
+}
+
+func (f redoFile) Sync() error {
 	defer f.d.syncs.begin().Add(-1)
 	return f.File.Sync()
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/znode"
 )
@@ -195,6 +196,29 @@ func TestASlowCheckCountsOnlyTowardsASharedStall(t *testing.T) {
 		if first, second, third := shared(), shared(), shared(); first != held || second != held || third {
 			t.Errorf("a check of %d ticks counts for the wrong time after it returned", ticks)
 		}
+	}
+}
+
+func TestAHangOfTheRedoFileIsAFault(t *testing.T) {
+	var d *Disk
+	faults := map[vfs.Op]string{}
+	d = WatchDisk(vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, _ string, _ int) error {
+		var h znode.Health
+		for range syncTicks + 1 {
+			d.tick(time.Second, &h)
+		}
+		faults[op] = h.DiskFault
+		return nil
+	}))
+	f, err := d.OpenFile("/"+layout.RedoFile, os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.WriteAt([]byte{1}, 0); errors.Join(err, f.Sync()) != nil {
+		t.Fatal("the file cannot be written")
+	}
+	if faults[vfs.OpWrite] == "" || faults[vfs.OpSync] == "" {
+		t.Errorf("faults during the calls = %q, want one for the write and one for the fsync", faults)
 	}
 }
 
