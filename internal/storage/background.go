@@ -87,6 +87,12 @@ func (m *Manager) tick(now time.Time) {
 		each(func(d *logDir) error { return d.refresh(&d.starts, true, raisedStartOf) })
 	}
 
+	if due(&m.due.redo, now, redoEraseInterval) {
+		for _, d := range m.dirs {
+			d.scheduleRedoErasure()
+		}
+	}
+
 	// A clock that is wrongly ahead would expire producers that are still active.
 	if due(&m.due.producers, now, b.Duration("producer.id.expiration.check.interval.ms")) && m.o.Retention.TrustsClock(now) {
 		m.expireProducers(now.Add(-b.Duration("producer.id.expiration.ms")))

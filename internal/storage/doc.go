@@ -49,7 +49,7 @@
 //	                   search.go
 //	flushing           flush.go flush_quiet.go flush_stagger.go fsync_before_ack.go fsync_flags.go
 //	                   commit.go writeback.go first_indexes.go
-//	shared fsyncs      redo_file.go redo_write.go redo_log.go redo_replay.go
+//	shared fsyncs      redo_file.go redo_write.go redo_log.go redo_replay.go redo_erase.go
 //	periodic work      background.go
 //	loading            load.go loader.go recover.go lastbatch.go spans_import.go
 //	restarts and loss  shutdown.go previous_run.go pagecache.go lost_tail.go lost_since_shutdown.go

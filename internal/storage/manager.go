@@ -78,7 +78,7 @@ type Manager struct {
 // schedule holds when each background task is next due. Each field is owned by the
 // goroutine that runs the task.
 type schedule struct {
-	highWatermarks, recoveryPoints, starts, lagging, retention, urgentRetention, producers time.Time
+	highWatermarks, recoveryPoints, starts, lagging, retention, urgentRetention, producers, redo time.Time
 }
 
 func (o *Options) fill() {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
@@ -22,7 +21,7 @@ import (
 // a second one during the recovery from it. A ledger knows what was acknowledged.
 
 //race:off tries a power loss at each step
-func TestASampleOfPowerLossesBesideTheRedoFile(t *testing.T) { crashBesideRedo(t, 150, 8) }
+func TestASampleOfPowerLossesBesideTheRedoFile(t *testing.T) { crashBesideRedo(t, 120, 12) }
 
 //tier:release CI runs a sample
 //race:off tries a power loss at each step
@@ -174,7 +173,7 @@ func (r *redoRun) operate() {
 		}
 	case choice < 39:
 		r.note("tick")
-		r.m.Tick(r.clock.advance(time.Minute))
+		r.m.Tick(r.clock.advance(redoEraseInterval))
 		r.forgetRemoved(logs...)
 	default:
 		r.note("restart")

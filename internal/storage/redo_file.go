@@ -38,9 +38,10 @@ type redoFile struct {
 	alone    atomic.Int32 // the commits in progress that fsync one log
 	overlaps atomic.Int64 // how many of those have found another
 
-	filled *worklist.Queue[redoHalf] // its signal also asks for the creation
-	tried  bool                      // to create it; owned by the goroutine that serves filled
-	torn   bool                      // the previous run's was redo.Torn; constant once the directory is open
+	filled *worklist.Queue[redoHalf] // its signal also asks for the creation, and for the eraser
+	eraser redoEraser
+	tried  bool // to create it; owned by the goroutine that serves filled
+	torn   bool // the previous run's was redo.Torn; constant once the directory is open
 }
 
 func (r *redoFile) inUse() bool { return r.writer.Load() != nil }
@@ -57,12 +58,18 @@ func (r *redoFile) countAlone() (done func()) {
 
 func redoPath(dir string) string { return filepath.Join(dir, layout.RedoFile) }
 
-// maintainRedo creates the file, or makes room in it. One goroutine calls it.
+// maintainRedo creates the file, makes room in it, or erases it. One goroutine calls it.
 func (d *logDir) maintainRedo(stop <-chan struct{}) {
 	if !d.redo.tried && d.redo.wanted() && d.Online() {
 		d.redo.tried = true
 		d.createRedo(stop)
 	}
+	d.releaseRedo()
+	d.eraseRedo(stop)
+}
+
+// releaseRedo lets writes use the halves that are full again.
+func (d *logDir) releaseRedo() {
 	for _, half := range d.redo.filled.Take() {
 		d.flushAll(slices.Collect(maps.Keys(half.logs)))
 		if d.Online() {

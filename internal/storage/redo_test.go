@@ -198,6 +198,33 @@ func TestARemovedMarkerIsReplacedByTheNextBackgroundFlush(t *testing.T) {
 	b.wantAfterPowerLoss(4, false)
 }
 
+func TestTheCopiesOfDeletedRecordsAreErased(t *testing.T) {
+	b := newRedoBroker(t)
+	gone, err := b.m.Create(wire.TopicPartition{Topic: "gone"}, wire.UUID{}, nil)
+	must(t, err)
+	appendPlain(t, gone, 1, 0, "first")
+	appendPlain(t, gone, 1, 0, "secret")
+	hasSecret := func() bool { return strings.Contains(string(readFile(t, b.disk, testRedoPath)), "secret") }
+	check := func() {
+		b.m.dirs[0].scheduleRedoErasure()
+		b.m.dirs[0].maintainRedo(nil)
+	}
+	check()
+	check()
+	if !hasSecret() {
+		t.Fatal("the file was overwritten although nothing is deleted")
+	}
+
+	must(t, b.m.Delete(gone.tp))
+	check()
+	appendPlain(t, b.l, 1, 0, "third")
+	check()
+	if hasSecret() {
+		t.Error("the file still has a record of the deleted log")
+	}
+	b.wantAfterPowerLoss(3, false)
+}
+
 func TestAnEntryThatOverlapsATruncationCountsForNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newRedoBroker(t)

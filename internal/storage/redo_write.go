@@ -35,6 +35,8 @@ type redoWriter struct {
 	pending []pendingEntry
 	half    redoHalf // the one that is being filled
 	failed  bool
+	// erasedAt is the end of the file at which it has no entry that was written so far.
+	erasedAt redo.Position
 }
 
 // redoHalf is the logs that have entries in a part of the file.
@@ -73,12 +75,14 @@ func (w *redoWriter) share(l *Log) {
 	w.mu.open = nil
 	w.mu.Unlock()
 
-	for logs := group.logs; len(logs) > 0 && !w.failed && w.dir.Online(); {
+	for logs := group.logs; len(logs) > 0 && w.usable(); {
 		logs = w.collect(logs)
 		w.write()
 	}
 	group.logs = nil
 }
+
+func (w *redoWriter) usable() bool { return !w.failed && w.dir.Online() }
 
 // collect prepares the next write, and returns the logs that must wait for another. A log is left out if
 // it has no entry, no room or an error, and then fsyncs itself.
@@ -104,7 +108,7 @@ func (w *redoWriter) collect(logs []*Log) (rest []*Log) {
 	return nil
 }
 
-// write makes the collected entries durable, and passes a half that is full on for its release.
+// write makes the collected entries durable.
 func (w *redoWriter) write() {
 	if len(w.pending) == 0 {
 		return
@@ -114,14 +118,10 @@ func (w *redoWriter) write() {
 		w.entries, w.pending = w.entries[:0], w.pending[:0]
 	}()
 
-	d, began := w.dir, time.Now()
+	began := time.Now()
 	err := w.ring.Write(w.entries)
-	d.observeFlush(began)
-	if w.failed = err != nil; vfs.NoSpace(err) { // a copy-on-write file system needs space to overwrite
-		d.log.Warn("no disk space to write the redo file; fsyncing each log until the broker restarts", "dir", d.Path(), "err", err)
-		return
-	}
-	if d.FailOn(err) != nil || !d.Online() { // invariant 3
+	w.dir.observeFlush(began)
+	if !w.succeeded(err) {
 		return
 	}
 
@@ -129,21 +129,50 @@ func (w *redoWriter) write() {
 		w.pending[i].written()
 		w.half.logs[w.pending[i].log] = struct{}{}
 	}
+	w.erasedAt = w.ring.Overwritten(w.ring.End())
+	w.passOnHalf()
+}
+
+// succeeded handles the result of a write, which counts only on a disk that is still online (invariant 3).
+func (w *redoWriter) succeeded(err error) bool {
+	d := w.dir
+	w.failed = err != nil
+	if vfs.NoSpace(err) { // a copy-on-write file system needs space to overwrite
+		d.log.Warn("no disk space to write the redo file; fsyncing each log until the broker restarts", "dir", d.Path(), "err", err)
+		return false
+	}
+	return d.FailOn(err) == nil && d.Online()
+}
+
+// passOnHalf has a half that is full released.
+func (w *redoWriter) passOnHalf() {
 	if w.ring.HalfFilled(w.half.start) {
 		w.half.end = w.ring.End()
-		d.redo.filled.Add(w.half)
+		w.dir.redo.filled.Add(w.half)
 		w.half = redoHalf{logs: map[*Log]struct{}{}, start: w.half.end}
 	}
 }
 
+// inTurn runs f between two groups.
+func (w *redoWriter) inTurn(f func()) {
+	turn := &commitGroup{done: make(chan struct{})}
+	defer close(turn.done)
+	w.mu.Lock()
+	previous := w.mu.newest
+	w.mu.newest = turn
+	w.mu.Unlock()
+
+	if previous != nil {
+		<-previous.done
+	}
+	f()
+}
+
 // close waits for the writes in progress, and closes the file.
-func (w *redoWriter) close() error {
+func (w *redoWriter) close() (err error) {
 	w.mu.Lock()
 	w.mu.closed = true
-	newest := w.mu.newest
 	w.mu.Unlock()
-	if newest != nil {
-		<-newest.done
-	}
-	return w.ring.Close()
+	w.inTurn(func() { err = w.ring.Close() })
+	return err
 }

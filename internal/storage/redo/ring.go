@@ -67,6 +67,14 @@ func (r *Ring) Write(entries []byte) error {
 	return r.file.Sync()
 }
 
+// WriteEmpty is Write for as many blocks without entries as there is room for.
+func (r *Ring) WriteEmpty() error {
+	if err := r.write(nil, uint64(r.Room()/payloadSize)); err != nil {
+		return err
+	}
+	return r.file.Sync()
+}
+
 func (r *Ring) write(entries []byte, count uint64) error {
 	for i := range count {
 		payload := entries[:min(len(entries), payloadSize)]
@@ -91,6 +99,9 @@ type Position uint64
 
 // End returns the position after the latest write.
 func (r *Ring) End() Position { return Position(r.end) }
+
+// Overwritten returns the end at which nothing is left of the writes before a position.
+func (r *Ring) Overwritten(before Position) Position { return before + Position(r.blocks) }
 
 // HalfFilled reports whether the writes since a position have taken half of the file.
 func (r *Ring) HalfFilled(since Position) bool { return r.end-uint64(since) >= r.usable()/2 }
