@@ -90,6 +90,10 @@ func (q *Request) validatingTopics(subject string, records []string, skip func(t
 	var validating, unread []string
 	for _, name := range append(q.aliasesOf(subject), subject) {
 		for _, topic := range slices.DeleteFunc(PossibleTopics(name), skip) {
+			// Anyone may point an alias at any subject, which must not bind that subject's owner.
+			if name != subject && !q.usesTopic(topic) {
+				continue
+			}
 			if rules, isRead := q.TopicRules[topic]; !isRead {
 				unread = append(unread, topic)
 			} else if ValidatesBy(topic, rules, name, records...) {
@@ -103,6 +107,11 @@ func (q *Request) validatingTopics(subject string, records []string, skip func(t
 
 	slices.Sort(validating)
 	return validating, nil
+}
+
+// usesTopic reports whether the sender may write a topic's records or configure it.
+func (q *Request) usesTopic(topic string) bool {
+	return q.Access == nil || q.Access.Allows(acl.Write, topic) || q.Access.Allows(acl.AlterConfigs, topic)
 }
 
 // aliasesOf returns the subjects for which [Catalog.Find] accepts the versions of this one.

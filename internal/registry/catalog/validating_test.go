@@ -49,7 +49,7 @@ func TestAProducerCannotAddAVersionByWhichATopicRejectsRecords(t *testing.T) {
 		"mixed":   {Value: config.TopicRecordName},
 		"any":     {Value: config.RecordName},
 		"aliased": {Value: config.TopicName},
-		"hidden":  {Value: config.TopicName},
+		"hidden":  {Key: config.TopicRecordName, Value: config.TopicName},
 	}
 	admin := sender{t: t, catalog: New()}
 	for alias, target := range map[string]string{"aliased-value": "shared", "hidden-value": ":.x:lent", "short": "orders-value"} {
@@ -66,7 +66,8 @@ func TestAProducerCannotAddAVersionByWhichATopicRejectsRecords(t *testing.T) {
 		{"short", titled("A"), "topic orders"},
 		{"shared", titled("A"), "topic aliased"},
 		{":.staging:shared", titled("A"), "topic aliased"},
-		{"lent", titled("A"), "a topic that you may not describe"},
+		{"lent", titled("A"), ""}, // only another team's topic has an alias of it
+		{"hidden-eu", titled("A"), "a topic that you may not describe"},
 		{"mixed-shop.Paid", titled("shop.Paid"), "topic mixed"},
 		{"mixed-value", titled("value"), "topic mixed"},
 		{"mixed-eu-value", titled("eu-value"), "topic mixed"},
@@ -85,7 +86,7 @@ func TestAProducerCannotAddAVersionByWhichATopicRejectsRecords(t *testing.T) {
 		}
 
 		_, read, err := registerWithRules(admin.catalog, everywhere(acl.AlterConfigs), rules, c.subject, c.schema)
-		if c.subject != "lent" && (err != nil || len(read) > 0) {
+		if c.subject != "hidden-eu" && (err != nil || len(read) > 0) {
 			t.Errorf("a deployer's new version of %s: error = %v after reading %q, want none of either", c.subject, err, read)
 		}
 	}
