@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry"
 	"barnabas/internal/service/creation"
@@ -34,7 +35,7 @@ func (b *Broker) openSchemasTopic(ctx context.Context, creator *creation.Creator
 	b.onClose("schema registry connections", func() error { pool.Close(); return nil })
 	cluster := registry.Cluster{
 		BrokerID: b.info.ID, Metadata: b.metadata, ZooKeeper: b.zk,
-		TopicExists: b.schemasTopicExists, CreateTopic: creator.EnsureSchemasTopic,
+		TopicExists: b.schemasTopicExists, CreateTopic: creator.EnsureSchemasTopic, HostedConfig: b.hostedConfig,
 		Copied: b.mirrors.Copied, RefreshCopied: b.mirrors.Refresh,
 		CheckCopyCurrent: func(ctx context.Context) error { return b.mirrors.CheckCaughtUp(ctx, wire.SchemasTopic) },
 		Send:             pool.OrLocal(b.serveLocally),
@@ -44,6 +45,16 @@ func (b *Broker) openSchemasTopic(ctx context.Context, creator *creation.Creator
 		return schemas, nil // every client has the ClusterAction that a write needs
 	}
 	return schemas, schemas.Load(ctx)
+}
+
+func (b *Broker) hostedConfig(topic string) *config.Topic {
+	if b.replicas.Topic([]byte(topic)) == nil {
+		return nil
+	}
+	if c := b.configs.Topic(topic); c.CleanupSuspended == "" { // otherwise its overrides may be unread
+		return c
+	}
+	return nil
 }
 
 func (b *Broker) serveRegistry(context.Context) error {

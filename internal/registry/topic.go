@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -26,6 +27,8 @@ type Cluster struct {
 	// TopicExists asks ZooKeeper, because the metadata may lag.
 	TopicExists func(context.Context) (bool, error)
 	CreateTopic func(context.Context) error
+	// HostedConfig returns the config of a topic that has a replica on this broker, or nil if it is unknown.
+	HostedConfig func(topic string) *config.Topic
 	// Copied reports whether a mirror or a restore is filling a topic, and the end offsets of
 	// its partitions when the last one finished, or nil.
 	Copied func(topic string) (filling bool, finishedAt []int64)
