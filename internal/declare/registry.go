@@ -52,7 +52,11 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 
 	current.levels = map[string]string{}
 	for _, level := range declaredLevels(s) {
-		current.levels[level.Subject], err = levelOf(ctx, client, level.Subject)
+		read := levelOf
+		if level.Level == "" {
+			read = levelUnlessInherited
+		}
+		current.levels[level.Subject], err = read(ctx, client, level.Subject)
 		if err != nil {
 			return err
 		}
@@ -291,7 +295,7 @@ func (c Cluster) changeRegistry(ctx context.Context, steps []Step, current *stat
 
 func (r registry) setLevel(ctx context.Context, level spec.Level) error {
 	if level.Level == "" {
-		return r.client.ResetCompatibility(ctx, level.Subject)[0].Err
+		return r.inheritLevel(ctx, level.Subject)
 	}
 	var request sr.SetCompatibility
 	if err := request.Level.UnmarshalText([]byte(level.Level)); err != nil {

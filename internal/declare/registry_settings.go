@@ -22,6 +22,7 @@ import (
 const (
 	readWrite  = "READWRITE"
 	importMode = "IMPORT"
+	levelField = "compatibilityLevel"
 )
 
 // settingRoutes has the route of each key of a spec.RegistrySetting, which is also its field in requests and responses.
@@ -45,6 +46,13 @@ func (s storedSettings) text(key string) (value string) {
 	return strings.ToUpper(value)
 }
 
+// keysBesidesLevel returns the sorted keys of a config, without its compatibility level.
+func (s storedSettings) keysBesidesLevel() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(key string) bool {
+		return key == "subject" || key == levelField || string(s[key]) == "null"
+	})
+}
+
 // readSettings returns those that are stored together with a key, and none for a subject without any of its own.
 func readSettings(ctx context.Context, client *sr.Client, name settingName) (stored storedSettings, err error) {
 	err = client.Do(ctx, http.MethodGet, pathOf(settingRoutes[name.key], name.subject), nil, &stored)
@@ -52,6 +60,34 @@ func readSettings(ctx context.Context, client *sr.Client, name settingName) (sto
 		return nil, fmt.Errorf("reading the %s of %s: %w", name.key, cmp.Or(name.subject, "the registry"), err)
 	}
 	return stored, nil
+}
+
+// levelUnlessInherited is levelOf for a subject that is to inherit its level. One with other settings
+// reports a level even if it has none, so there the inherited level counts as none.
+func levelUnlessInherited(ctx context.Context, client *sr.Client, subject string) (string, error) {
+	stored, err := readSettings(ctx, client, settingName{subject, spec.PolicyKey})
+	level := stored.text(levelField)
+	if err != nil || len(stored.keysBesidesLevel()) == 0 {
+		return level, err
+	}
+
+	inherited, err := levelOf(sr.WithParams(ctx, sr.DefaultToGlobal), client, spec.ContextOf(subject))
+	if level == inherited {
+		return "", err
+	}
+	return level, err
+}
+
+// inheritLevel removes a subject's level, and keeps its other settings, which a DELETE would remove too.
+func (r registry) inheritLevel(ctx context.Context, subject string) error {
+	stored, err := readSettings(ctx, r.client, settingName{subject, spec.PolicyKey})
+	if err != nil {
+		return err
+	}
+	if len(stored.keysBesidesLevel()) == 0 {
+		return r.client.ResetCompatibility(ctx, subject)[0].Err
+	}
+	return r.client.Do(ctx, http.MethodPut, pathOf("config", subject), map[string]any{"compatibility": nil}, nil)
 }
 
 // planSettings returns the steps that precede the new versions and levels, and those that follow them.
@@ -107,9 +143,7 @@ func exportSettings(ctx context.Context, client *sr.Client, s *spec.Spec, subjec
 }
 
 func noteOtherSettings(s *spec.Spec, subject string, stored storedSettings) {
-	others := slices.DeleteFunc(slices.Sorted(maps.Keys(stored)), func(key string) bool {
-		return slices.Contains([]string{"subject", "compatibilityLevel", spec.PolicyKey}, key) || string(stored[key]) == "null"
-	})
+	others := slices.DeleteFunc(stored.keysBesidesLevel(), func(key string) bool { return key == spec.PolicyKey })
 	if len(others) > 0 {
 		s.Notef("these settings of %s are left out: %s; barnabas schemas copy keeps them", cmp.Or(subject, "the registry"), strings.Join(others, ", "))
 	}

@@ -42,18 +42,6 @@ func (l *loader) readRegistrySettings(o *object, subject string) {
 	add(ModeKey, "READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT")
 }
 
-// checkPolicies rejects a policy that an unchecked version would remove: a subject can return to an
-// inherited level only by losing its whole config.
-func (l *loader) checkPolicies() {
-	for _, setting := range l.spec.RegistrySettings {
-		hasUnchecked := slices.ContainsFunc(l.spec.Schemas, func(s *Schema) bool { return s.Subject == setting.Subject && s.Unchecked })
-		hasLevel := slices.ContainsFunc(l.spec.Levels, func(level Level) bool { return level.Subject == setting.Subject })
-		if setting.Key == PolicyKey && hasUnchecked && !hasLevel {
-			l.errs.Addf(setting.At, "subject %s has a %s and an unchecked version, so it also needs a compatibility", setting.Subject, PolicyKey)
-		}
-	}
-}
-
 func (l *loader) readSchema(o *object) {
 	o.allow("subject", "file", "schema", "type", "references", "compatibility", PolicyKey, ModeKey, "unchecked")
 	s := &Schema{Subject: o.required("subject"), At: o.at}

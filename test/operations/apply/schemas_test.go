@@ -90,3 +90,17 @@ schemas:
 	source.Fails("apply --dry-run "+file(t, "schemas: ["+next+"}]"), "its mode is IMPORT")
 	source.Succeeds("apply "+file(t, "schemas: ["+next+", mode: READWRITE}]"), "2 changes made")
 }
+
+func TestAnUncheckedVersionKeepsTheOtherSettingsOfItsSubject(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.WithRegistry())
+	for _, subject := range []string{"a", ":.team:a"} {
+		first := `schemas: [{subject: "` + subject + `", schema: '"int"', compatibilityPolicy: LENIENT}]`
+		unchecked := file(t, `schemas: [{subject: "`+subject+`", schema: '"string"', unchecked: true}]`)
+		c.Run("apply " + file(t, first))
+		c.Succeeds("apply "+unchecked, "a: inherited", "3 changes made")
+		c.Succeeds("apply --check "+unchecked, noChanges)
+		c.Succeeds("apply "+file(t, first), noChanges)
+		c.Fails("apply "+file(t, `schemas: [{subject: "`+subject+`", schema: '"boolean"'}]`), "incompatible")
+	}
+}
