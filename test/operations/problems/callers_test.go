@@ -27,7 +27,7 @@ func TestHiddenProblemsCountButAreNotNamed(t *testing.T) {
 	corrupt(t, c, "salaries")
 
 	c.Await("status", "accept-loss --topic salaries")
-	output := viewer.Await("status", "a topic that this principal may not describe has the problem repair-failing")
+	output := viewer.Await("status", "a topic that you may not describe has the problem repair-failing")
 	fixture.Contains(t, output, "The cluster is degraded", "see barnabas why TOPIC for (hidden)")
 	if json := viewer.Output("status --output json"); strings.Contains(output+json, "salaries") {
 		t.Errorf("the topic is named:\n%s%s", output, json)
