@@ -38,6 +38,7 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 		if in.resource() == "" {
 			return nil, invalid("The name is missing.")
 		}
+		unanswered := r.identity.unanswered.count.Load()
 		outcome, err := do(r, in)
 		log := r.server.log
 		if r.session != nil {
@@ -50,7 +51,11 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 		log.Info("web UI write", "action", r.http.URL.Path, "resource", in.resource(), "remote", r.http.RemoteAddr, "succeeded", succeeded)
 
 		if err != nil && !errors.As(err, new(*failedChange)) {
-			err = &failedChange{error: err}
+			failed := &failedChange{error: err}
+			if r.identity.unanswered.count.Load() != unanswered {
+				failed.result = unknownResult
+			}
+			err = failed
 		}
 		if message, ok := any(outcome).(string); ok {
 			return map[string]string{"message": message}, err

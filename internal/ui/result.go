@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/users"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The results of a change that has failed (invariant 9).
@@ -32,6 +35,27 @@ func unsent(err error) error {
 		return nil
 	}
 	return &failedChange{err, notDone}
+}
+
+// unansweredChanges counts the changing requests whose response a client has lost. The client repeats such a request,
+// and a broker rejects the repetition if the first has, for example, created the topic.
+type unansweredChanges struct{ count atomic.Int64 }
+
+// OnBrokerE2E implements [kgo.HookBrokerE2E].
+func (u *unansweredChanges) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
+	// A request that has waited behind the one whose read failed has no error of its own.
+	isAnswered := e.ReadErr == nil && e.BytesRead > 0
+	if isAnswered || e.BytesWritten == 0 {
+		return
+	}
+
+	switch kmsg.Key(key) {
+	case kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics, kmsg.DeleteRecords,
+		kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
+		kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments,
+		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterClientQuotas, kmsg.AlterUserSCRAMCredentials:
+		u.count.Add(1)
+	}
 }
 
 // changedSincePreview asks again, because the change would not be the one that was confirmed.

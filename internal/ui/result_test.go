@@ -2,6 +2,7 @@ package ui
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"net"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // deafConn loses the response to the request that has its marker.
@@ -54,6 +56,45 @@ func TestARecordWhoseAcknowledgmentIsLostMayHaveBeenStored(t *testing.T) {
 		t.Errorf("end offset = %d, want 1", got)
 	}
 	post(t, s, "produce", `{"name":"absent"}`, http.StatusNotFound, `"result":"not-done"`)
+}
+
+// forgetfulConn loses the response to the next request with the API key in lose, which its connections share.
+type forgetfulConn struct {
+	deafConn
+	lose *atomic.Int32
+}
+
+func (c *forgetfulConn) Write(request []byte) (int, error) {
+	if c.lose.CompareAndSwap(int32(binary.BigEndian.Uint16(request[4:])), -1) {
+		c.isDeaf.Store(true)
+	}
+	return c.Conn.Write(request)
+}
+
+func TestAChangeWhoseRepetitionIsRejectedMayHaveBeenMade(t *testing.T) {
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 1)))
+	commit(t, k, "g", "t", 0, 0)
+	var lose atomic.Int32
+	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return &forgetfulConn{deafConn{Conn: conn}, &lose}, err
+	}))
+
+	for _, c := range []struct {
+		key          kmsg.Key
+		action, body string
+	}{
+		{kmsg.CreateTopics, "create-topic", `{"name":"new"}`},
+		{kmsg.CreatePartitions, "grow-topic", `{"name":"new","confirm":"new","partitions":2}`},
+		{kmsg.DeleteTopics, "delete-topic", `{"name":"new","confirm":"new"}`},
+		{kmsg.DeleteGroups, "delete-group", `{"name":"g","confirm":"g"}`},
+	} {
+		lose.Store(int32(c.key))
+		if _, got := call(t, s, "api/"+c.action, c.body); !strings.Contains(got, `"result":"unknown"`) {
+			t.Errorf("%s with a lost response = %s, want an unknown result", c.action, got)
+		}
+	}
+	post(t, s, "create-topic", `{"name":"t"}`, http.StatusBadRequest, `"result":"not-done"`)
 }
 
 func TestAResetWithPartialRightsMovesNothingOrNamesWhatHasMoved(t *testing.T) {
