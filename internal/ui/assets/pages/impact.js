@@ -6,6 +6,8 @@ import { time } from "../format.js";
 import { mayHaveChanged } from "../results.js";
 import { button, code, copyButton, muted, notice } from "../widgets.js";
 
+const SAVED = "barnabas.way-back";
+
 /**
  * The changes, the newest first. They stay on every page until they are dismissed. A mistake is seldom noticed at
  * once, and after a second reset only the first one's way back leads to where the group was.
@@ -16,6 +18,28 @@ let changes = [];
 /** @param {Impact} impact */
 const keep = (impact) => {
   if (impact.old || impact.clear) changes = [{ impact, at: Date.now() }, ...changes];
+};
+
+/**
+ * Carries the changes over the reload that ends a session. The node whose response was lost may have restarted.
+ * @param {Endpoints["session"]} session
+ */
+export const saveWayBack = ({ user }) => {
+  if (changes.length > 0) sessionStorage.setItem(SAVED, JSON.stringify({ user, changes }));
+};
+
+/**
+ * Shows the saved changes to the person who made them, and discards another's.
+ * @param {Endpoints["session"]} session
+ */
+export const restoreWayBack = ({ user }) => {
+  const saved = JSON.parse(sessionStorage.getItem(SAVED) ?? "null");
+  sessionStorage.removeItem(SAVED);
+  if (saved && saved.user === user) changes = saved.changes;
+};
+
+export const forgetWayBack = () => {
+  changes = [];
 };
 
 /** @type {(impact: Impact) => Content} */
@@ -61,7 +85,7 @@ export const wayBackBanner = (redraw) => {
   if (!last) return false;
 
   const dismiss = () => {
-    changes = [];
+    forgetWayBack();
     redraw();
   };
   const folded = earlier.map(({ impact, at }) =>

@@ -219,6 +219,34 @@ await selected("a reset of all topics includes a partition without an offset", a
   assert.equal(offsetsOf("grown"), "grown-0@0 grown-1@0");
 });
 
+await selected("the way back outlasts a session, for the same person only", async () => {
+  commit("shop.ended", "--topic b", 1);
+  const tab = await browser.newPage();
+  tab.setDefaultTimeout(PATIENCE_MS);
+  /** @param {string} authorization */
+  const endSession = async (authorization) => {
+    await tab.request.post(`${setting("UI")}api/logout`, { headers: { authorization }, data: {} });
+    await tab.getByText("The session has ended.").waitFor();
+  };
+
+  const first = await logIn(tab, "admin");
+  await visit("group?kind=kafka&name=shop.ended", tab);
+  await button("Reset offsets", tab).click();
+  await button("Preview", tab).click();
+  await tab.getByLabel("Type shop.ended to confirm").fill("shop.ended");
+  await tab.keyboard.press("Enter");
+  const wayBack = tab.locator("main > .notice", { hasText: "b,0,1" });
+  await wayBack.waitFor();
+
+  await endSession(first.authorization);
+  const second = await logIn(tab, "admin");
+  assert.equal(await wayBack.count(), 1, "ways back of the same person");
+  await endSession(second.authorization);
+  await logIn(tab, "alice");
+  assert.equal(await wayBack.count(), 0, "ways back of another person");
+  await tab.close();
+});
+
 await selected("a replay is offered from all its rights, and sends nothing without one", async () => {
   command("share-groups create shop.mailer --topic shop.mail --partitions 1");
   command("share-groups create shop.mailer --topic readable.mail --partitions 1");
