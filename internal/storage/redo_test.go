@@ -106,6 +106,9 @@ func TestWhatReplayCannotRestoreIsReported(t *testing.T) {
 			must(t, vfs.WriteFile(disk, "/d/t-0/"+layout.OffsetName(0, ".log"), nil, 0o644))
 		}, 0},
 		"no checkpoint": {func(t *testing.T, disk *vfs.Mem) { must(t, disk.Remove("/d/"+layout.HighWatermarkFile)) }, 3},
+		"an emptied checkpoint": {func(t *testing.T, disk *vfs.Mem) {
+			must(t, vfs.WriteFile(disk, "/d/"+layout.HighWatermarkFile, nil, 0o644))
+		}, 3},
 		"another program's checkpoint": {func(t *testing.T, disk *vfs.Mem) {
 			must(t, vfs.WriteFile(disk, "/d/"+layout.HighWatermarkFile, checkpoint.FormatOffsets(nil), 0o644))
 		}, 1},
@@ -158,6 +161,19 @@ func TestARedoFileWithoutSpaceLeavesTheFsyncsToTheLogs(t *testing.T) {
 	appendPlain(t, b.l, 1, 0, "third")
 	appendPlain(t, b.l, 1, 0, "fourth")
 	b.wantAfterPowerLoss(4, false)
+}
+
+func TestAMarkerIsReplacedWithoutRoomForANewFile(t *testing.T) {
+	b := newRedoBroker(t)
+	appendPlain(t, b.l, 1, 0, "third")
+	b.intercept(func(op vfs.Op, name string, _ int) error {
+		if op == vfs.OpOpen && strings.HasSuffix(name, layout.DeletedSuffix) {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	must(t, b.l.TruncateTo(2))
+	b.wantAfterPowerLoss(2, false)
 }
 
 func TestAFailedRedoWriteTakesTheDirectoryOfflineAndKeepsTheFile(t *testing.T) {

@@ -117,6 +117,7 @@ type OffsetFile struct {
 	outdated    bool // the checksum or a flag is missing or wrong
 	integrity   Integrity
 	flags       Flags
+	wasRead     bool
 }
 
 // NewOffsetFile returns the checkpoint at path, without reading it.
@@ -138,14 +139,15 @@ func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.path, err)
 	}
+	c.wasRead = len(data) > 0
 	c.flags = takeFlags(offsets)
 	c.integrity = verify(data, offsets)
 	c.last, c.outdated = SortedEntries(offsets), c.checksummed && c.integrity != Intact
 	return offsets, nil
 }
 
-// WasRead reports, after Read, whether the file exists and could be parsed.
-func (c *OffsetFile) WasRead() bool { return c.last != nil }
+// WasRead reports whether Read has found a checkpoint. A file without any bytes is none.
+func (c *OffsetFile) WasRead() bool { return c.wasRead }
 
 // MayContain reports whether the file has an entry for tp, or could have one after a
 // power loss.

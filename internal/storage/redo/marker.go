@@ -20,6 +20,8 @@ const markerPrefix = "barnabas-redo."
 // MarkerID identifies a marker. Zero means none.
 type MarkerID uint64
 
+func newMarkerID() MarkerID { return MarkerID(rand.Uint64() | 1) }
+
 func (id MarkerID) name() string {
 	return fmt.Sprintf("%s%016x%s", markerPrefix, uint64(id), layout.DeletedSuffix)
 }
@@ -50,7 +52,7 @@ func (m *Marker) Ensure() error {
 	if m.id != 0 {
 		return nil
 	}
-	id := MarkerID(rand.Uint64() | 1)
+	id := newMarkerID()
 	switch err := m.dir.WriteFile(id.name(), nil); {
 	case err == nil:
 		m.id = id
@@ -70,6 +72,11 @@ func (m *Marker) Replace(flush func() error) error {
 	}
 	if err := flush(); err != nil {
 		return err
+	}
+
+	// A full disk, where retention replaces markers, may have no room for a second one.
+	if id := newMarkerID(); m.id == 0 && m.dir.BeforeSync().Rename(old.name(), id.name()) == nil {
+		m.id = id
 	}
 	if err := m.dir.BeforeSync().RemoveIfExists(old.name()); err != nil {
 		return m.dir.Disk().FailOn(err)
