@@ -32,7 +32,7 @@ func (d *Dir) SwapIn(base int64, old []*segment.Segment) (deleted []string, err 
 	if err := d.dropReplacedAborts(base); err != nil {
 		return nil, err
 	}
-	deleted, err = d.BeforeSync().MarkDeleted(old...)
+	deleted, err = d.markReplaced(old)
 	if err != nil {
 		return nil, err
 	}
@@ -40,6 +40,23 @@ func (d *Dir) SwapIn(base int64, old []*segment.Segment) (deleted []string, err 
 		return nil, err
 	}
 	return deleted, d.TrySync()
+}
+
+// markReplaced renames the sources of a swap for deletion, the first one durably before the others.
+// While that is in place, loading abandons a swap that has no batch, and needs them all.
+func (d *Dir) markReplaced(old []*segment.Segment) ([]string, error) {
+	if len(old) < 2 {
+		return d.BeforeSync().MarkDeleted(old...)
+	}
+	first, err := d.BeforeSync().MarkDeleted(old[0])
+	if err != nil {
+		return nil, err
+	}
+	if err := d.TrySync(); err != nil {
+		return nil, err
+	}
+	rest, err := d.BeforeSync().MarkDeleted(old[1:]...)
+	return append(first, rest...), err
 }
 
 // dropReplacedAborts durably removes the transaction index of the segment that a .swap file replaces. A
