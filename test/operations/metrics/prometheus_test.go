@@ -173,6 +173,8 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, "barnabas_mirror_") })
 		// These brokers have no quorum; test/coordination/quorum looks for its series.
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, "barnabas_quorum_") })
+		// These brokers have no team; teams_test.go looks for those series.
+		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, "barnabas_team_") })
 		// A healthy cluster has only warnings; the killed broker brings a problem.
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, `severity!="warning"`) })
 		for _, query := range selectors {

@@ -439,7 +439,7 @@ func TestAClientInACrashLoopRaisesOneAlertUntilItIsRepaired(t *testing.T) {
 func TestRulesAndDashboardUseOnlyWhatAnOldPrometheusHas(t *testing.T) {
 	fields := strings.Fields("groups name rules record alert expr for labels severity annotations summary runbook")
 	functions := strings.Fields(`absent avg avg_over_time changes clamp_max clamp_min count count_over_time delta histogram_quantile
-		increase label_replace max max_over_time min min_over_time rate resets sum sum_over_time time timestamp topk vector`)
+		increase label_replace max max_over_time min min_over_time predict_linear rate resets sum sum_over_time time timestamp topk vector`)
 	check := func(pattern, text string, known []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 			if !slices.Contains(known, match[1]) {

@@ -30,7 +30,7 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 		sampled: true,
 		fault: func() {
 			awaitProtection(standby.User)
-			r.followPart(page, "## A drill", "## Fail over")
+			r.followPart(page, "## A drill", "## Fail back")
 			r.write(r.User)
 			awaitProtection(standby.User)
 
