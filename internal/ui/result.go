@@ -44,8 +44,8 @@ type unansweredChanges struct{ count atomic.Int64 }
 // OnBrokerE2E implements [kgo.HookBrokerE2E].
 func (u *unansweredChanges) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
 	// A request that has waited behind the one whose read failed has no error of its own.
-	isAnswered := e.ReadErr == nil && e.BytesRead > 0
-	if isAnswered || e.BytesWritten == 0 {
+	hasResponse := e.ReadErr == nil && e.BytesRead > 0
+	if hasResponse || e.BytesWritten == 0 {
 		return
 	}
 

@@ -137,14 +137,16 @@ func (l *Load) read(r *Report) (read map[int32]map[int64]int) {
 }
 
 // endOffsets asks for the end of each partition, another broker where one is away (the
-// client does not go on to the next seed by itself), and again where a leader that was
-// just elected does not know it yet.
+// client does not go on to the next seed by itself), and again where the election of a
+// leader has not reached every broker yet.
 func endOffsets(ctx context.Context, client *kgo.Client, topic string) (kadm.ListedOffsets, error) {
 	pause := time.NewTicker(50 * time.Millisecond)
 	defer pause.Stop()
 	for {
 		ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
-		if err == nil && !kerr.IsRetriable(ends.Error()) || err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
+		shards, bySomeBroker := errors.AsType[*kadm.ShardErrors](err)
+		passing := errors.Is(err, syscall.ECONNREFUSED) || bySomeBroker && errors.Is(shards.Errs[0].Err, kerr.LeaderNotAvailable)
+		if err == nil && !kerr.IsRetriable(ends.Error()) || err != nil && !passing {
 			return ends, err
 		}
 		select {
