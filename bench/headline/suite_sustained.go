@@ -106,6 +106,10 @@ func atFullSpeed(records int, properties []string) round {
 		if s.name == floor {
 			return writeSequentially(ctx, s, records)
 		}
+		records := records
+		if s.name == kafkaFsync {
+			records /= 4 // it is several times slower, and has no dirty pages that a short round could leave behind
+		}
 		return produceThroughRetention(ctx, s, perfProducer{records: records, perSecond: -1, properties: properties})
 	}
 }
