@@ -214,8 +214,14 @@ func (s *shard[M]) send(r Reply) {
 	}
 }
 
-// drop discards the machine. Pending batches may still be committed, and stay tracked.
+// drop discards the machine and its commands. Pending batches may still be committed, so their callers stay tracked.
 func (s *shard[M]) drop(code wire.Code) {
+	// The next machine may load a longer log. A marker of this one could then end a later transaction (invariant 3).
+	for i := range s.pending {
+		f := &s.pending[i]
+		f.replies = slices.DeleteFunc(f.replies, func(r Reply) bool { return !hasCaller(r) })
+	}
+
 	var none M
 	run := s.run
 	s.machine, s.run, s.timers, s.reload = none, 0, timers{}, time.Time{}

@@ -29,7 +29,7 @@
 //     committed, unless the machine marks it as immediate.
 //  3. If an append fails, the machine is dropped and, if this broker still leads,
 //     the partition is reloaded, with a backoff that grows while appends fail.
-//     There is no other rollback. Nothing from a dropped machine is appended.
+//     There is no other rollback. Nothing from a dropped machine is appended or performed.
 //  4. A shard appends only in the period of leadership in which it loaded.
 //  5. The runtime responds to or fails each [Caller] exactly once.
 //  6. A load holds one read of the log at a time in memory, plus the state.

@@ -308,6 +308,32 @@ func TestReadsWaitUntilLoadedRecordsAreCommitted(t *testing.T) {
 	})
 }
 
+// A leader that has adopted a follower's records loads its partition again, in the same epoch.
+func TestCommandsOfADroppedMachineAreNotPerformedBesideItsSuccessor(t *testing.T) {
+	inWorld(t, func(w *world) {
+		log := w.p.Lead()
+		w.r.Elected(7, log)
+		synctest.Wait()
+		w.p.Hold(true)
+		decided := w.do(func(_ *register, c coordinator.Caller, _ time.Time, out *coordinator.Effects) {
+			out.Append([]byte("k"), []byte("v"))
+			out.Perform("marker")
+			out.Reply(c, "ok")
+		})
+		w.want(decided, "")
+
+		w.r.Resigned(7)
+		w.r.Elected(7, log)
+		synctest.Wait()
+		w.p.Hold(false)
+
+		w.want(decided, "ok")
+		if len(w.performed) > 0 {
+			w.t.Errorf("performed commands = %v, want none", w.performed)
+		}
+	})
+}
+
 func TestTimersExpireInOrderAndAreReset(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead()
