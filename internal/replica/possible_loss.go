@@ -25,7 +25,7 @@ type IncompleteLeader struct {
 // candidacy is what the controller's requests have shown about a replica's claim to lead.
 // No controller says that a leader may lack records, apart from Kafka's mark of an unclean
 // election. But a replica can only become complete by following a leader, so the state
-// before its election tells.
+// before its election tells, unless the controller's comparison of the logs has proven it complete.
 type candidacy struct {
 	leads      bool
 	leaderless bool
@@ -50,7 +50,8 @@ func (c candidacy) next(broker int32, s *kmsg.LeaderAndISRRequestTopicPartition)
 	case !next.leads, c.leads, s.IsNew:
 		return next, false
 	case c.leaderless:
-		return next, c.incomplete
+		proven := s.LeaderRecoveryState == 0 && wire.HasTag(&s.UnknownTags, wire.CompleteTag)
+		return next, c.incomplete && !proven
 	default:
 		return next, s.LeaderRecoveryState != 0
 	}

@@ -20,6 +20,9 @@ func TestWhichElectionsMayLoseRecords(t *testing.T) {
 	eligible := state{Leader: -1, ISR: []int32{2}}
 	eligible.UnknownTags.Set(wire.ExtensionTag, nil)
 	wire.SetInt32s(&eligible.UnknownTags, wire.EligibleTag, 1)
+	proven, provenUnclean := leads, unclean
+	proven.UnknownTags.Set(wire.CompleteTag, nil)
+	provenUnclean.UnknownTags.Set(wire.CompleteTag, nil)
 	for name, tc := range map[string]struct {
 		states     []state
 		incomplete bool
@@ -29,6 +32,8 @@ func TestWhichElectionsMayLoseRecords(t *testing.T) {
 		"an eligible replica":                   {[]state{eligible, leads}, false},
 		"an unverified member of the ISR":       {[]state{unverified, leads}, true},
 		"a replica outside the ISR":             {[]state{outOfSync, leads}, true},
+		"one that has a complete replica's log": {[]state{outOfSync, proven}, false},
+		"the same in an unclean election":       {[]state{outOfSync, provenUnclean}, true},
 		"an unclean election":                   {[]state{follows, unclean}, true},
 		"the epoch after an unclean election":   {[]state{unclean, unclean}, false},
 		"a restart after an unclean election":   {[]state{inSync, unclean}, false},

@@ -78,11 +78,7 @@ func (w *world) checkLossReport(data []byte) {
 	losses, err := znode.DecodeLosses(data)
 	w.must(err)
 	for _, loss := range losses {
-		_, wasEmpty := w.missingEmpty.Load(wire.TopicPartition{Topic: loss.Topic, Partition: loss.Partition})
-		// If the last writes of the whole ISR were torn, a longer log outside it wins, and cannot know that it is complete.
-		// A member of the ISR that doubts its own log gives another reason.
-		wonByLength := strings.HasPrefix(loss.Reason, "the most complete log was elected")
-		if !wasEmpty && !wonByLength {
+		if _, excused := w.missingEmpty.Load(wire.TopicPartition{Topic: loss.Topic, Partition: loss.Partition}); !excused {
 			w.history.violate(falseAlarm, "a possible loss is reported") // the history names the partition
 		}
 	}

@@ -1,6 +1,9 @@
 package wire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // LogEnd is a replica's report for the election of the most complete log. The
 // controller requests it with an empty ExtensionTag field on a leaderless partition of
@@ -69,3 +72,20 @@ func (e LogEnd) Behind(other LogEnd) bool {
 	}
 	return e.Offset < other.Offset
 }
+
+// Contains reports whether the other log is known to be a prefix of this one.
+func (e LogEnd) Contains(other LogEnd) bool {
+	if other.Offset > e.Offset {
+		return false
+	}
+	for _, start := range slices.Backward(e.Epochs) {
+		if start.Offset < other.Offset {
+			return start.Epoch == other.Epoch
+		}
+	}
+	return other.Offset == 0
+}
+
+// CompleteTag is a tagged field of a partition in a LeaderAndIsr request, without a value. It says
+// that the leader had every committed record when it was elected, although it was not known to be complete before.
+const CompleteTag = ExtensionTag + 33

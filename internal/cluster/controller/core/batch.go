@@ -173,6 +173,9 @@ func (m *Machine) leaderAndISRTopic(b batch, broker int32, parts []*partition) k
 		if end := p.lead.TransactionsEnd; end != nil {
 			end.SetIn(&s.UnknownTags)
 		}
+		if p.electedComplete {
+			s.UnknownTags.Set(wire.CompleteTag, nil)
+		}
 		if p.wantsReport(broker) {
 			s.UnknownTags.Set(wire.ExtensionTag, nil)
 		}

@@ -108,6 +108,7 @@ type partition struct {
 	reports         map[int32]report // by broker, while there is no leader
 	lineage         wire.Lineage     // see readLineages
 	waitingSince    time.Time        // see awaitMajority
+	electedComplete bool             // see wire.CompleteTag
 	removal         removal
 	offlineReason   string // why the partition is offline
 	electionFailure string // why the last election, of any kind, found no leader

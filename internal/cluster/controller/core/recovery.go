@@ -268,6 +268,15 @@ func (m *Machine) mostComplete(p *partition) int32 {
 	return best
 }
 
+// containsFsyncedLog reports whether a replica has the whole log of one that has fsynced every committed record.
+func (m *Machine) containsFsyncedLog(p *partition, id int32) bool {
+	own := m.reportOf(p, id)
+	return own.status == reportReceived && slices.ContainsFunc(p.lead.Fsynced, func(fsynced int32) bool {
+		other := m.reportOf(p, fsynced)
+		return other.status == reportReceived && own.Contains(other.LogEnd)
+	})
+}
+
 // credibleEnd returns a reported log end. It omits a last batch whose epoch is doubted, if another
 // replica has committed records of an earlier epoch in its place: that epoch is then corrupt.
 func (p *partition) credibleEnd(id int32, reported []int32) wire.LogEnd {

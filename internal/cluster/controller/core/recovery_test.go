@@ -72,6 +72,43 @@ func TestElectionWithoutACompleteISR(t *testing.T) {
 	}
 }
 
+func TestALeaderIsCalledCompleteOnlyIfItHasTheWholeLogOfAFsyncedReplica(t *testing.T) {
+	type epochs = []wire.EpochStart
+	const (
+		state   = `set /brokers/topics/t/partitions/0/state {"controller_epoch":1,"leader":-1,"leader_epoch":10,"isr":[1],"unverified_replicas":[1],`
+		fsynced = state + `"former_isr":[1],"lossless_replicas":[1],"fsynced_replicas":[1]}`
+		cached  = state + `"former_isr":[1],"lossless_replicas":[1]}`
+	)
+	short := wire.LogEnd{Epoch: 1, Offset: 10, Epochs: epochs{{Epoch: 1}}}
+	longer := wire.LogEnd{Epoch: 1, Offset: 12, Epochs: epochs{{Epoch: 1}}}
+	for name, tc := range map[string]struct {
+		state    string
+		elected  wire.LogEnd
+		complete bool
+	}{
+		"it continues the epoch":      {fsynced, longer, true},
+		"it continues in a later one": {fsynced, wire.LogEnd{Epoch: 2, Offset: 12, Epochs: epochs{{Epoch: 1}, {Epoch: 2, Offset: 10}}}, true},
+		"it diverges":                 {fsynced, wire.LogEnd{Epoch: 2, Offset: 12, Epochs: epochs{{Epoch: 1}, {Epoch: 2, Offset: 9}}}, false},
+		"it is shorter":               {fsynced, wire.LogEnd{Epoch: 2, Offset: 9, Epochs: epochs{{Epoch: 1}, {Epoch: 2, Offset: 8}}}, false},
+		"its epochs are unknown":      {fsynced, wire.LogEnd{Epoch: 1, Offset: 12}, false},
+		"no replica has fsynced":      {cached, longer, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := cluster(t, []string{"1,2,3,4"})
+			w.logs = map[int32]wire.LogEnd{1: short, 2: short, 3: tc.elected}
+			for _, line := range []string{"elect", "create t 1,2,3", "down 3", "down 2", "down 1", tc.state, "up 1", "up 2", "up 3"} {
+				command(t, &w, line)
+			}
+
+			p := w.m.partition(wire.TopicPartition{Topic: "t"})
+			told := w.m.leaderAndISRTopic(batch{}, 3, []*partition{p}).PartitionStates[0]
+			if complete := wire.HasTag(&told.UnknownTags, wire.CompleteTag); told.Leader != 3 || complete != tc.complete {
+				t.Errorf("leader = %d, complete = %t; want 3 and %t", told.Leader, complete, tc.complete)
+			}
+		})
+	}
+}
+
 func TestFailedPreferredElectionKeepsTheReasonForBeingOffline(t *testing.T) {
 	w := cluster(t, []string{"1,2,3"})
 	for _, line := range []string{"elect", "create t 1,2", "down 1", "down 2"} {
