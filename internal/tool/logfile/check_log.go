@@ -49,11 +49,13 @@ type checker struct {
 	read     int64 // bytes of segments, including invalid ones
 	said     int64 // the value of read at the last progress line
 	bar      *cli.Progress
-	unread   bool              // some file could not be read
+	unread   bool              // some file could not be read, or awaits a replay
 	found    map[string]string // the directory of each partition
 	// checkpoints are the entries of checkpoint files, by path and partition.
 	checkpoints map[string]map[string]int64
-	repair      *repairer // nil: nothing is written
+	// unreplayed has the result of findUnreplayed for each log directory.
+	unreplayed map[string]map[string]bool
+	repair     *repairer // nil: nothing is written
 }
 
 // problem is something wrong with a file.
@@ -72,7 +74,7 @@ func runCheckLog(c *cli.Call) error {
 		return cli.Usage("%s: separate log directories with commas, not spaces", c.Args.Rest[0])
 	}
 
-	k := &checker{c: c, found: map[string]string{}, checkpoints: map[string]map[string]int64{}}
+	k := &checker{c: c, found: map[string]string{}, checkpoints: map[string]map[string]int64{}, unreplayed: map[string]map[string]bool{}}
 	dirs, err := c.Args.Files("log-dirs")
 	if err != nil {
 		return err
@@ -335,6 +337,7 @@ func (k *checker) partition(dir, target string) error {
 		next = max(at, base)
 	}
 
+	k.awaitsReplay(dir)
 	k.ofPartition(dir)
 	k.plan(dir)
 	k.quarantine(dir)
