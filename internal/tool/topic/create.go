@@ -102,8 +102,12 @@ func readSpec(c *cli.Call) (spec topics.Spec, err error) {
 	return spec, err
 }
 
-// warnOfCollision has the words of Kafka's script, because they are part of standard output.
+// warnOfCollision is only for Kafka's script, whose standard output has these words. It warns of
+// every team's topic, and needlessly, since brokers reject a name that does collide.
 func warnOfCollision(c *cli.Call) {
+	if !c.Script {
+		return
+	}
 	if cli.Collides(c.Args.Text("topic")) || slices.ContainsFunc(severalNames(c.Args), cli.Collides) {
 		c.Printf("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.\n")
 	}
