@@ -74,7 +74,8 @@ func (b *Broker) serveTeams(ctx context.Context, caller command.Caller, in admin
 			return nil, err
 		}
 		for i, t := range list {
-			list[i].Partitions, list[i].ReservedBytes = totals[t.Name].Partitions, totals[t.Name].ReservedBytes
+			held := totals[t.Name]
+			list[i].Partitions, list[i].ReservedBytes, list[i].UnboundedTopics = held.Partitions, held.ReservedBytes, held.UnboundedTopics
 		}
 	}
 	return list, nil
@@ -87,7 +88,7 @@ func (b *Broker) addUsage(c *config.Broker, list []adminreq.Team) {
 	byName := map[string]*adminreq.Team{}
 	for i := range list {
 		t := &list[i]
-		t.UnboundedTopics, t.StoredBytes, t.BytesIn, t.BytesOut = shares[t.Name].UnboundedTopics, shares[t.Name].StoredBytes, 0, 0
+		t.StoredBytes, t.BytesIn, t.BytesOut = shares[t.Name].StoredBytes, 0, 0
 		byName[t.Name] = t
 	}
 

@@ -103,10 +103,9 @@ func addFigures(t *adminreq.Team, totals []adminreq.Team, shares [][]adminreq.Te
 	}
 
 	*t = find(totals)
-	t.UnboundedTopics, t.StoredBytes, t.BytesIn, t.BytesOut = 0, 0, 0, 0
+	t.StoredBytes, t.BytesIn, t.BytesOut = 0, 0, 0
 	for _, ofBroker := range shares {
 		share := find(ofBroker)
-		t.UnboundedTopics = adminreq.Sum(t.UnboundedTopics, share.UnboundedTopics)
 		t.StoredBytes = adminreq.Sum(t.StoredBytes, share.StoredBytes)
 		t.BytesIn = adminreq.Sum(t.BytesIn, share.BytesIn)
 		t.BytesOut = adminreq.Sum(t.BytesOut, share.BytesOut)

@@ -12,9 +12,9 @@ var _ = command.Define[TeamsRequest](command.Spec{
 
 // TeamsRequest selects the figures of a Team. The others are Unknown.
 type TeamsRequest struct {
-	// Totals asks for the whole cluster's Partitions and ReservedBytes, which cost a read of every topic's znodes.
+	// Totals asks for the whole cluster's Partitions, ReservedBytes and UnboundedTopics, which cost a read of every topic's znodes.
 	Totals bool `json:"totals,omitempty"`
-	// Usage asks for this broker's share of UnboundedTopics, StoredBytes, BytesIn and BytesOut.
+	// Usage asks for this broker's share of StoredBytes, BytesIn and BytesOut.
 	Usage bool `json:"usage,omitempty"`
 }
 

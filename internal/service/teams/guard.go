@@ -26,15 +26,26 @@ func New(c *config.Dynamic, zk *zookeeper.Client) *Guard {
 	return &Guard{config: c, zk: zk, turn: semaphore.New(1)}
 }
 
+// Holdings is a team's total, and the number of its topics that reserve nothing.
+type Holdings struct {
+	Total
+	UnboundedTopics int64
+}
+
 // Totals returns the totals of the wanted teams by name, as the limits count them. It reads all of their topics.
-func (g *Guard) Totals(ctx context.Context, wanted func(*config.Team) bool) (map[string]Total, error) {
+func (g *Guard) Totals(ctx context.Context, wanted func(*config.Team) bool) (map[string]Holdings, error) {
 	c := g.config.Load()
 	topics, err := g.readTeams(ctx, c, wanted)
 
-	totals := map[string]Total{}
+	totals := map[string]Holdings{}
 	for name, t := range topics {
-		team := c.TeamOf(name).Name
-		totals[team] = totals[team].plus(costOf(name, t.Shape).Total)
+		team, ofTopic := c.TeamOf(name).Name, costOf(name, t.Shape).Total
+		held := totals[team]
+		held.Total = held.plus(ofTopic)
+		if ofTopic.ReservedBytes == 0 {
+			held.UnboundedTopics++
+		}
+		totals[team] = held
 	}
 	return totals, err
 }

@@ -10,8 +10,7 @@ import (
 // Share is one broker's part of what a team uses.
 type Share struct {
 	ReservedBytes, StoredBytes int64 // of its replicas, on local disks
-	// The leader of a partition counts it, and that of a topic's first partition counts the topic.
-	Partitions, UnboundedTopics int64
+	Partitions                 int64 // that it leads
 }
 
 // Shares returns a broker's share of each team, by name. It loads no idle log.
@@ -31,9 +30,6 @@ func Shares(c *config.Broker, brokerID int32, partitions []*replica.Partition) m
 		share.StoredBytes += stats.Size
 		if view.Role == replica.Leader {
 			share.Partitions++
-			if p.Index == 0 && reserved == 0 {
-				share.UnboundedTopics++
-			}
 		}
 		shares[team.Name] = share
 	}
