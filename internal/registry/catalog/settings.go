@@ -143,7 +143,7 @@ func (q *Request) SetConfig(scope string, sent Config) (Config, error) {
 		return nil, err
 	}
 	if alias := setting[string](change, "alias"); alias != "" {
-		if err := checkSubject(alias); err != nil {
+		if err := cmp.Or(checkSubject(alias), q.authorizeAlias(scope, alias)); err != nil {
 			return nil, err
 		}
 	}

@@ -90,10 +90,6 @@ func (q *Request) validatingTopics(subject string, records []string, skip func(t
 	var validating, unread []string
 	for _, name := range append(q.aliasesOf(subject), subject) {
 		for _, topic := range slices.DeleteFunc(PossibleTopics(name), skip) {
-			// Anyone may point an alias at any subject, which must not bind that subject's owner.
-			if name != subject && !q.usesTopic(topic) {
-				continue
-			}
 			if rules, isRead := q.TopicRules[topic]; !isRead {
 				unread = append(unread, topic)
 			} else if ValidatesBy(topic, rules, name, records...) {
@@ -109,9 +105,13 @@ func (q *Request) validatingTopics(subject string, records []string, skip func(t
 	return validating, nil
 }
 
-// usesTopic reports whether the sender may write a topic's records or configure it.
-func (q *Request) usesTopic(topic string) bool {
-	return q.Access == nil || q.Access.Allows(acl.Write, topic) || q.Access.Allows(acl.AlterConfigs, topic)
+// authorizeAlias keeps a stranger from blocking a subject. Once a topic validates through an alias, a new
+// version of the target needs a right on that topic, which the target's owner may lack.
+func (q *Request) authorizeAlias(subject, target string) error {
+	if target == setting[string](q.configs[subject], "alias") { // tools send a whole config back to change one field
+		return nil
+	}
+	return q.authorize(acl.AlterConfigs, target)
 }
 
 // aliasesOf returns the subjects for which [Catalog.Find] accepts the versions of this one.

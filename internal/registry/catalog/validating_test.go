@@ -66,7 +66,7 @@ func TestAProducerCannotAddAVersionByWhichATopicRejectsRecords(t *testing.T) {
 		{"short", titled("A"), "topic orders"},
 		{"shared", titled("A"), "topic aliased"},
 		{":.staging:shared", titled("A"), "topic aliased"},
-		{"lent", titled("A"), ""}, // only another team's topic has an alias of it
+		{"lent", titled("A"), "a topic that you may not describe"},
 		{"hidden-eu", titled("A"), "a topic that you may not describe"},
 		{"mixed-shop.Paid", titled("shop.Paid"), "topic mixed"},
 		{"mixed-value", titled("value"), "topic mixed"},
@@ -86,10 +86,31 @@ func TestAProducerCannotAddAVersionByWhichATopicRejectsRecords(t *testing.T) {
 		}
 
 		_, read, err := registerWithRules(admin.catalog, everywhere(acl.AlterConfigs), rules, c.subject, c.schema)
-		if c.subject != "hidden-eu" && (err != nil || len(read) > 0) {
+		if bindsHidden := c.subject == "hidden-eu" || c.subject == "lent"; bindsHidden {
+			if !isForbidden(err) {
+				t.Errorf("a deployer's new version of %s: error = %v, want a denial", c.subject, err)
+			}
+		} else if err != nil || len(read) > 0 {
 			t.Errorf("a deployer's new version of %s: error = %v after reading %q, want none of either", c.subject, err, read)
 		}
 	}
+}
+
+func TestANewAliasNeedsTheRightToConfigureItsTarget(t *testing.T) {
+	admin := sender{t: t, catalog: New()}
+	deployer := sender{t: t, catalog: admin.catalog, access: everywhere(acl.AlterConfigs)}
+	aliasing := func(target string) func(*Request) (any, error) {
+		return func(q *Request) (any, error) { return q.SetConfig("orders-value", Config{"alias": marshal(target)}) }
+	}
+
+	deployer.expect(`{"alias":"shared"}`, aliasing("shared"))
+	deployer.expect("AlterConfigs on the topic hidden", aliasing("hidden-value"))
+	deployer.expect("AlterConfigs on the topic hidden", aliasing(":.staging:hidden-value"))
+
+	// An alias that an administrator has set can be repeated and removed.
+	admin.expect(`{"alias":"hidden-value"}`, aliasing("hidden-value"))
+	deployer.expect(`{"alias":"hidden-value"}`, aliasing("hidden-value"))
+	deployer.expect(`{"alias":""}`, aliasing(""))
 }
 
 func TestAProducerFindsItsSchemaWithoutAReadOfTopics(t *testing.T) {

@@ -189,7 +189,9 @@ func TestTopicACLsDecide(t *testing.T) {
 		PUT /config {"compatibility":"NONE"} => !40301 AlterConfigs on the cluster
 		PUT /mode/:.eu: {"mode":"READONLY"} => !40301
 		PUT /mode/orders {"mode":"IMPORT"} => !40301
-		PUT /config/orders {"alias":"secret-value"} => {}
+		PUT /config/orders {"alias":"secret-value"} => !40301 AlterConfigs on the topic secret`)
+	a.as("admin", "a").run(`PUT /config/orders {"alias":"secret-value"} => {}`)
+	a.as("owner", "o").run(`
 		GET /subjects/orders/versions/1 => !40301
 		DELETE /subjects/orders => !40301
 		DELETE /subjects/orders-value => [1]`)
