@@ -228,6 +228,16 @@ const recordTable = (view, topic, rows) => {
   );
 };
 
+/** @type {(view: View, topic: Endpoints["topic"]) => Partition[]} */
+const selectedPartitions = (view, topic) =>
+  topic.layout.filter(({ id }) => ["", String(id)].includes(view.param("partition")));
+
+/**
+ * The offsets of a partition without a leader are unknown, which is -1.
+ * @param {Partition} partition
+ */
+const isEmpty = ({ start, end }) => end >= 0 && start === end;
+
 /** @type {(view: View, topic: Endpoints["topic"], conditions: boolean) => Tag} */
 const noRecords = (view, topic, conditions) => {
   if (view.param("live")) return empty("Waiting for records", "They appear here as they are produced.");
@@ -249,8 +259,7 @@ const noRecords = (view, topic, conditions) => {
       "No records found",
       "The filter was searched as text. Conditions have this form: status = paid and items.price > 100.",
     );
-  const selected = topic.layout.filter(({ id }) => ["", String(id)].includes(view.param("partition")));
-  const end = Math.max(...selected.map((p) => p.end));
+  const end = Math.max(...selectedPartitions(view, topic).map((p) => p.end));
   return empty("No records found", `The highest end offset is ${count(end)}. Start earlier or in another partition.`);
 };
 
@@ -339,7 +348,10 @@ export const recordsTab = (view) => {
     // With the id, a topic that has been created again is another search.
     const whole = { ...Object.fromEntries(SEARCH.map((name) => [name, view.param(name)])), topicId: topic.id };
     const params = { ...whole, cursor: view.param("cursor"), live: view.param("live") };
-    const resource = view.use("records", params, params.live ? tail : search);
+    // A search does not poll, so it begins again when its partitions get their first records or lose their last.
+    const resource = params.live
+      ? view.use("records", params, tail)
+      : view.use("records", { ...params, empty: selectedPartitions(view, topic).every(isEmpty) ? 1 : "" }, search);
     const notes = resource.loading ? [] : [filterNote, ...((!searching && unknownFields) || [])].filter(Boolean);
     const open = view.param("record");
     return card(

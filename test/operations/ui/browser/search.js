@@ -117,4 +117,9 @@ export const searchRecords = async () => {
     await see(".empty", "This topic is empty");
     assert.equal(await page.locator(".download").count(), 0);
   });
+
+  await step("an empty topic's page shows the first records that arrive", async () => {
+    command("produce visits", "the first visit\n");
+    await see("tr", "the first visit");
+  });
 };
