@@ -80,6 +80,12 @@ export const openDialog = (view, form) => {
     }
   };
 
+  /**
+   * A rejection is about the earlier input. The notice of a change that may be made stays, since it prevents a repeat.
+   * @param {import("./dom.js").Fields} field
+   */
+  const edit = (field) => draw({ field, problem: mayHaveChanged(state.problem) ? state.problem : undefined });
+
   /** @param {Partial<typeof state>} changes */
   const draw = (changes) => {
     const { field, busy, problem } = Object.assign(state, changes);
@@ -94,7 +100,7 @@ export const openDialog = (view, form) => {
         "form.stack",
         {
           onsubmit: withFields(submit),
-          oninput: withFields((current) => draw({ field: current })),
+          oninput: withFields(edit),
           "aria-busy": String(Boolean(busy)),
         },
         h("h2", {}, title),

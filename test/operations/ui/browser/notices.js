@@ -31,6 +31,17 @@ export const outdateNotices = async () => {
     assert.equal(await page.getByText("no dead letters to replay").count(), 0);
   });
 
+  await step("a dialog's rejection ends when its input changes", async () => {
+    await open("topics");
+    await press("Create topic");
+    await field("Name").fill("orders");
+    await press("Create");
+    await see("dialog .failure", "already exists");
+    await field("Name").fill("orders-eu");
+    assert.equal(await page.locator("dialog .failure").count(), 0);
+    await press("Cancel");
+  });
+
   await step("a narrow screen shows a group's offsets, and the button of each row", async () => {
     command("consumer-groups reset-offsets --group auditors --topic orders --to-offset 1 --execute");
     await open("group?name=auditors");
