@@ -161,6 +161,23 @@ func TestOnlyABrokerOfAnEarlierReleaseKeepsANewBackupFromSealing(t *testing.T) {
 	}
 }
 
+func TestASealedBackupStaysSealedBesideABrokerOfAnEarlierRelease(t *testing.T) {
+	m := newModel(t, 1)
+	r := &round{term: newTerm()}
+	r.archive, r.last, r.next = m.archive, &snapshot{Seq: 1, Sealed: true}, &snapshot{}
+	r.o.BrokersBelow = func(wanted byte) (below, unknown []int32) {
+		if wanted > wire.Level0_12 {
+			below = []int32{2}
+		}
+		return below, nil
+	}
+
+	r.decideSealing()
+	if !r.next.Sealed {
+		t.Error("the next snapshot is not sealed, want it sealed like the last")
+	}
+}
+
 // A directory is the fastest store, so sealing costs it the largest share.
 func BenchmarkStoringChunks(b *testing.B) {
 	batches := make([]byte, chunkBytes)

@@ -159,6 +159,7 @@ func TestARedoFileWithoutSpaceLeavesTheFsyncsToTheLogs(t *testing.T) {
 	b := newRedoBroker(t)
 	b.failRedoWrites(syscall.ENOSPC)
 	appendPlain(t, b.l, 1, 0, "third")
+	b.wantAfterPowerLoss(3, false)
 	appendPlain(t, b.l, 1, 0, "fourth")
 	b.wantAfterPowerLoss(4, false)
 }

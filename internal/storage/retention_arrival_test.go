@@ -1,8 +1,11 @@
 package storage
 
 import (
+	"syscall"
 	"testing"
 	"time"
+
+	"barnabas/internal/sys/vfs"
 )
 
 // backfill commits a record of an age, which arrives now.
@@ -56,6 +59,22 @@ func TestTheArrivalOfABackfillDelaysNothingElse(t *testing.T) {
 			r.wantBases(1)
 		})
 	}
+}
+
+func TestABackfillWhoseArrivalCannotBeReadIsKept(t *testing.T) {
+	r := newRollingLog(t, "t", "retention.ms", "86400000")
+	r.backfill(1000 * time.Hour)
+	healthy, path := r.disk.FS, r.l.segments.Active().Path()
+	r.disk.FS = vfs.NewFaulty(healthy, func(op vfs.Op, name string, _ int) error {
+		if op == vfs.OpStat && name == path {
+			return syscall.ENOMEM
+		}
+		return nil
+	})
+	r.check()
+
+	r.disk.FS = healthy
+	r.wantBases(0)
 }
 
 func TestOnlyLocalRetentionPassesABackfill(t *testing.T) {

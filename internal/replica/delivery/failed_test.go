@@ -40,3 +40,20 @@ func TestAPartitionStopsWhenItsFailedRecordsFillItAndTheWarningSaysSo(t *testing
 		t.Errorf("cause = %q, want %q", got, want)
 	}
 }
+
+func TestOnlyTheFailedRecordsBelowTheLogStartAreDropped(t *testing.T) {
+	l := newLeader(t)
+	l.appendJob(l.p.Replica)
+	l.appendJob(l.p.Replica)
+	if err := l.p.Replica.Log().RaiseStartOffset(1); err != nil {
+		t.Fatal(err)
+	}
+
+	l.p.dropDeleted([]Letter{{Range: Range{First: 0, Last: 2}}})
+
+	l.p.mu.Lock()
+	defer l.p.mu.Unlock()
+	if got := l.p.mu.deleted; got != 1 {
+		t.Errorf("dropped records = %d, want 1 of the three", got)
+	}
+}
