@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/sys/pacing"
 
@@ -67,7 +68,7 @@ func Apply(ctx context.Context, c Cluster, s *spec.Spec, o Options) (*Plan, erro
 }
 
 func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func(Step)) (*Plan, error) {
-	plan, current, err := c.prepare(ctx, s, o.Policy)
+	plan, current, err := c.prepare(ctx, s, o.Policy, nil)
 
 	// Brokers validate by the limits that they have, so the other steps are checked again under the new ones.
 	if err == nil && plan.setsTeams() && !o.DryRun && !o.CreateOnly {
@@ -77,7 +78,7 @@ func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func
 		if err := c.awaitTeams(ctx, plan.Steps[0]); err != nil {
 			return plan, err
 		}
-		plan, current, err = c.prepare(ctx, s, o.Policy)
+		plan, current, err = c.prepare(ctx, s, o.Policy, plan.teams.before.Teams())
 	}
 	if err != nil {
 		return plan, err
@@ -97,11 +98,12 @@ func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func
 }
 
 // prepare returns a plan, and fails unless its steps pass the checks that can be made in advance.
-func (c Cluster) prepare(ctx context.Context, s *spec.Spec, policy Policy) (*Plan, *state, error) {
+func (c Cluster) prepare(ctx context.Context, s *spec.Spec, policy Policy, formerTeams []*config.Team) (*Plan, *state, error) {
 	current, err := c.read(ctx, s, policy)
 	if err != nil {
 		return nil, nil, err
 	}
+	current.formerTeams = formerTeams
 	plan, faults := newPlan(s, current, policy)
 	if len(faults) > 0 {
 		return plan, nil, faults

@@ -13,13 +13,11 @@
 //     change earlier, because brokers can check steps against limits only once they have them.
 //  4. The plan follows from the files and the cluster alone, and nothing else is stored. A run that
 //     was interrupted is therefore completed by the next, except for what only follows another step:
-//     a revocation, and the replica counts of a new topic.
+//     a revocation, the replica counts of a new topic, and pruning the roles of a team's former prefix.
 //  5. ACLs are removed only after all missing ones were added.
 //  6. No step removes the credential of the [Caller], or its last ACL that allows Alter on the cluster.
 //  7. After every step, a record that both the old and the new state keep is kept, and access that both
 //     deny is denied. A plan whose steps have no such order is rejected.
-//  8. Only a principal that the files name loses an ACL. Pruning is rejected while any other has an ACL
-//     of a role in a declared team.
 //
 // The package has no lock and starts no goroutine.
 package declare

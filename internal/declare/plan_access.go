@@ -36,7 +36,8 @@ func (p *planner) planQuota(quota spec.Quota) {
 	p.planProperties(step, "the quota of "+step.Name, quota.Limits, p.state.quotas[quota.Entity])
 }
 
-func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team) {
+// planACLs also prunes ofRoles, which are the ACLs of the declared teams' roles, from principals that the files do not name.
+func (p *planner) planACLs(acls []spec.ACL, users []spec.User, ofRoles map[spec.Binding]spec.Position) {
 	// named has the principals whose ACLs the files are taken to list in full.
 	named := map[string]spec.Position{}
 	for _, user := range users {
@@ -77,21 +78,18 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team
 	if p.policy.CreateOnly {
 		return
 	}
-	var ofUnnamed []spec.Binding
 	for _, binding := range sortedBindings(p.state.acls) {
-		at, isNamed := named[binding.Principal]
+		at, isCovered := named[binding.Principal]
+		if !isCovered {
+			at, isCovered = ofRoles[binding]
+		}
 		switch {
-		case !isNamed:
-			ofUnnamed = append(ofUnnamed, binding)
-		case declared[binding]:
+		case !isCovered || declared[binding]:
 		case p.policy.Prune:
 			p.Steps = append(p.Steps, Step{Action: RemoveACL, Detail: binding.String(), at: at, binding: binding})
 		default:
 			p.notef("there is also the ACL \"%s\", which --prune removes", binding)
 		}
-	}
-	for _, team := range teams {
-		p.checkUnnamedMembers(team, ofUnnamed)
 	}
 }
 

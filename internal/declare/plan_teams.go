@@ -105,6 +105,60 @@ func (p *planner) checkLeastReplicas(topic spec.Topic) {
 	}
 }
 
+// formerMembers returns the ACLs of whoever has a whole role in a team, or had it for a prefix that the
+// team gives up. Other ACLs on its names stay, since another file may have granted them.
+func (p *planner) formerMembers(teams []spec.Team) map[spec.Binding]spec.Position {
+	// holders has the principals with an ACL on a name, so that each role is sought only among those.
+	holders := map[string]map[string]bool{}
+	for b := range p.state.acls {
+		if holders[b.Name] == nil {
+			holders[b.Name] = map[string]bool{}
+		}
+		holders[b.Name][b.Principal] = true
+	}
+
+	found := map[spec.Binding]spec.Position{}
+	for _, team := range teams {
+		prefixes := slices.Clone(team.Prefixes)
+		for _, old := range slices.Concat(p.state.formerTeams, p.teams.before.Teams()) {
+			if old.Name == team.Name {
+				prefixes = append(prefixes, old.Prefixes...)
+			}
+		}
+
+		for _, prefix := range prefixes {
+			for principal := range holders[prefix] {
+				for _, binding := range p.wholeRoles(principal, prefix) {
+					found[binding] = team.At
+				}
+			}
+		}
+	}
+	return found
+}
+
+// wholeRoles returns the ACLs of the roles that a principal has in full for a prefix.
+func (p *planner) wholeRoles(principal, prefix string) (held []spec.Binding) {
+	for _, role := range spec.Roles {
+		bindings := role.Bindings(principal, prefix)
+		if slices.ContainsFunc(bindings, func(b spec.Binding) bool { return !p.state.acls[b] }) {
+			continue
+		}
+		held = append(held, bindings...)
+		if role.Name != spec.Applications {
+			continue
+		}
+
+		// The files may have lost the id of its Streams application together with the member.
+		for b := range p.state.acls {
+			if b.Principal == principal && strings.HasPrefix(b.Name, prefix) && b == spec.StreamsBinding(principal, strings.TrimSuffix(b.Name, "-")) {
+				held = append(held, b)
+			}
+		}
+	}
+	return held
+}
+
 // noteUndeclaredTopics names the topics of the declared teams that no file has. It leaves out those
 // that the brokers and Kafka Streams create.
 func (p *planner) noteUndeclaredTopics(s *spec.Spec) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
@@ -43,14 +42,10 @@ func stateOf(s *spec.Spec) *state {
 
 func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))
-	const outsider = "acls: [{principal: User:outsider, resource: {type: topic, name: shop.orders, patternType: prefixed}, operations: [read, describeConfigs]}]\n"
-
-	// These name every possible member, and so have all of their ACLs.
-	const members = "users: [{name: shop-1, mechanisms: []}, {name: shop-2, mechanisms: []}]\n" +
-		"acls: [{principal: Group:shop, resource: {type: topic, name: news}, operations: [read]}]\n"
+	const outsider = "acls: [{principal: User:outsider, resource: {type: topic, name: shop., patternType: prefixed}, operations: [read, describeConfigs]}]\n"
 	for range 200 {
 		others := "---\n" + randomTeam(random, "pay") + outsider
-		old, next := randomTeam(random, "shop")+members, randomTeam(random, "shop")+members
+		old, next := randomTeam(random, "shop"), randomTeam(random, "shop")
 		current, want := stateOf(loadText(t, old+others)), stateOf(loadText(t, next+others))
 
 		plan, faults := newPlan(loadText(t, next), current, Policy{Prune: true})
@@ -70,30 +65,6 @@ func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
 		if len(faults) > 0 || !maps.Equal(current.acls, want.acls) || !maps.Equal(current.defaults, want.defaults) {
 			t.Fatalf("from %sto %sfaults = %v, defaults = %v, ACLs = %v; want no fault, %v and %v",
 				old, next, faults, current.defaults, sortedBindings(current.acls), want.defaults, sortedBindings(want.acls))
-		}
-	}
-}
-
-func TestPruningIsRejectedWhileAnUnnamedPrincipalHasAnyRightOfAMember(t *testing.T) {
-	old := loadText(t, "teams: [{name: shop, prefixes: [shop., old.], streams: [shop.x], applications: [User:b], deployers: [User:b], readers: [User:b]}]")
-	next := loadText(t, "teams: [{name: shop}]")
-	holdings := [][]spec.ACL{old.ACLs}
-	for i := range old.ACLs {
-		holdings = append(holdings, old.ACLs[i:i+1], slices.Delete(slices.Clone(old.ACLs), i, i+1))
-	}
-
-	const finding = "User:b has rights of a member of team shop"
-	for _, held := range holdings {
-		current := stateOf(&spec.Spec{Defaults: old.Defaults, ACLs: held})
-		plan, faults := newPlan(next, current, Policy{Prune: true})
-		removes := slices.ContainsFunc(plan.Steps, func(step Step) bool { return step.Action == RemoveACL })
-		if removes || len(faults) != 1 || !strings.Contains(faults[0].Error(), finding) {
-			t.Fatalf("with the ACLs %v: steps = %v, faults = %v; want no removal, and the fault %q", held, plan.Steps, faults, finding)
-		}
-
-		plan, faults = newPlan(next, current, Policy{})
-		if len(faults) > 0 || !strings.Contains(strings.Join(plan.Notes, "\n"), finding) {
-			t.Fatalf("with the ACLs %v and no pruning: faults = %v, notes = %q; want only the note %q", held, faults, plan.Notes, finding)
 		}
 	}
 }

@@ -5,7 +5,6 @@ package apply
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -204,15 +203,8 @@ teams: [{name: shop, prefixes: [shop., old.], limits: {max.partitions: 1}}]
 topics: [{name: shop.fine, partitions: 1}, {name: shop.wide, partitions: 2}]`), "at most 1 partition", "1 change made before the failure")
 	fixture.Lacks(t, c.Run("topics list"), "shop.fine")
 
-	// The outsider keeps its right by being declared, and the former member loses its own by the printed commands.
 	c.Run("acls add --allow-principal User:outsider --operation Read --topic shop. --resource-pattern-type prefixed")
-	prune := "apply --prune " + file(t, "teams: [{name: shop, applications: [User:a]}]")
-	c.Fails(prune, "User:b has rights of a member", "User:outsider has rights of a member", "Nothing was changed.")
-	prune += " " + file(t, "acls: [{principal: User:outsider, resource: {type: topic, name: shop., patternType: prefixed}, operations: [read]}]")
-	for _, removal := range regexp.MustCompile(`acls remove .*? --operation \S+`).FindAllString(c.Fails(prune, "User:b"), -1) {
-		c.Run(removal)
-	}
-	c.Succeeds(prune, "no file declares: shop.orders")
+	c.Succeeds("apply --prune "+file(t, "teams: [{name: shop, applications: [User:a]}]"), "no file declares: shop.orders")
 	exported := c.Run("export")
 	fixture.Contains(t, exported, "User:a", "User:outsider", "max.total.partitions: 0")
 	fixture.Lacks(t, exported, "User:b", "old.", "shop.x-", "contact", "max.partitions")
