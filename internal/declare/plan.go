@@ -132,7 +132,7 @@ func newPlan(s *spec.Spec, current *state, policy Policy) (*Plan, spec.Errors) {
 	users := slices.Concat(s.Users, s.FormerUsers)
 	p.planQuotas(s.Quotas, users)
 	p.planSchemas(s)
-	p.planACLs(s.ACLs, users, p.formerMembers(s.Teams))
+	p.planACLs(s.ACLs, users, s.Teams)
 	for _, user := range users {
 		p.planUser(user)
 	}

@@ -36,8 +36,8 @@ func (p *planner) planQuota(quota spec.Quota) {
 	p.planProperties(step, "the quota of "+step.Name, quota.Limits, p.state.quotas[quota.Entity])
 }
 
-// planACLs also prunes ofRoles, which are the ACLs of the declared teams' roles, from principals that the files do not name.
-func (p *planner) planACLs(acls []spec.ACL, users []spec.User, ofRoles map[spec.Binding]spec.Position) {
+// planACLs also prunes the whole roles of the declared teams from principals that the files do not name.
+func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team) {
 	// named has the principals whose ACLs the files are taken to list in full.
 	named := map[string]spec.Position{}
 	for _, user := range users {
@@ -78,13 +78,16 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, ofRoles map[spec.
 	if p.policy.CreateOnly {
 		return
 	}
+	ofRoles := p.formerMembers(teams)
 	for _, binding := range sortedBindings(p.state.acls) {
 		at, isCovered := named[binding.Principal]
 		if !isCovered {
 			at, isCovered = ofRoles[binding]
 		}
 		switch {
-		case !isCovered || declared[binding]:
+		case !isCovered:
+			p.notePartOfARole(teams, binding)
+		case declared[binding]:
 		case p.policy.Prune:
 			p.Steps = append(p.Steps, Step{Action: RemoveACL, Detail: binding.String(), at: at, binding: binding})
 		default:

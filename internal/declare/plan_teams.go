@@ -137,6 +137,16 @@ func (p *planner) formerMembers(teams []spec.Team) map[spec.Binding]spec.Positio
 	return found
 }
 
+// notePartOfARole names an ACL that pruning leaves, if it may be what remains of a former member's role.
+func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
+	isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, b.Name), b) }
+	for _, team := range teams {
+		if p.policy.Prune && slices.Contains(team.Prefixes, b.Name) && slices.ContainsFunc(spec.Roles, isOfRole) {
+			p.notef("the ACL \"%s\" stays, since its principal has no whole role in team %s", b, team.Name)
+		}
+	}
+}
+
 // wholeRoles returns the ACLs of the roles that a principal has in full for a prefix.
 func (p *planner) wholeRoles(principal, prefix string) (held []spec.Binding) {
 	for _, role := range spec.Roles {
