@@ -8,64 +8,247 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
+	"barnabas/internal/storage/layout"
 	"barnabas/test/support/bank"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-func TestTransactionsStayExactThroughAnUpgradeAndRollbackOfASecureCluster(t *testing.T) {
+const (
+	ordersTopic      = "shop.orders"
+	ordersPartitions = 24 // whose fsyncs overlap, so that each node creates a redo file
+	rollbackPrefix   = "backup.key.prefix=after-rollback/"
+)
+
+// The steps are those of docs/operate/upgrade.md. The bank has the transactions, a plain producer and the queue.
+func TestNothingIsLostThroughAnUpgradeAndRollbackOfASecureCluster(t *testing.T) {
 	c := startBusyCluster(t, real.PreviousRelease)
-	for _, program := range []string{real.Binary(t), c.released} {
-		for _, n := range c.Nodes {
-			c.replace(n, program)
-		}
-		c.Await("status", "The cluster is healthy")
+	c.Await("backup now", "complete up to")
+
+	for _, n := range c.controllerLast() {
+		c.replace(n, real.Binary(t))
 	}
+	c.declareTeam()
+	c.writeThroughRedo(c.Nodes...)
+	c.awaitSealedBackup()
+	beforeRollback := slices.Clone(c.orders)
+
+	c.prepareRollback()
+	for _, n := range c.controllerLast() {
+		c.writeThroughRedo(n)
+		n.Properties = append(n.Properties, rollbackPrefix)
+		c.replace(n, c.released)
+	}
+
 	c.checkLedger()
+	fixture.Equal(t, c.readOrders(c.User), c.orders...)
+	c.Succeeds("acknowledge-loss --all-topics", "nothing to acknowledge")
+	c.Succeeds("configs describe --broker 1 --all", "log.flush.visible.topics=.*")
+
+	c.Await("backup now", "complete up to")
+	c.Destroy(c.Nodes...)
+
+	restored := c.restore(c.released, rollbackPrefix)
+	fixture.Equal(t, c.readOrders(restored.User), c.orders...)
+	must(t, c.bank.Check(t.Context(), restored.ForBank()).Err())
+
+	// The first backup ends at some moment of the rollback.
+	restored = c.restore(real.Binary(t))
+	orders := c.readOrders(restored.User)
+	fixture.Equal(t, orders, c.orders[:max(len(orders), len(beforeRollback))]...)
+	must(t, c.bank.Check(t.Context(), restored.ForBank()).Without(bank.Lost).Err())
 }
 
-// busyCluster is three nodes from a release's barnabas init, on which the bank is at work.
+// busyCluster is three nodes from a release's barnabas init, with a backup, on which the bank is at work.
 type busyCluster struct {
 	*fixture.Secured
 	t        *testing.T
 	released string // the release's binary
 	bank     *bank.Bank
 	work     *bank.Run
+
+	backupRoot string
+	backup     []string // its properties
+
+	producer *kgo.Client // of the orders
+	orders   []string    // of each partition, as Read returns them
 }
 
 func startBusyCluster(t *testing.T, commit string) *busyCluster {
-	c := &busyCluster{t: t, bank: bank.New(bank.Options{Sink: true})}
+	c := &busyCluster{t: t, bank: bank.New(bank.Options{Sink: true}), backupRoot: t.TempDir()}
+	c.backup = []string{"backup.encryption.secret=0123456789abcdef", "backup.storage.root=" + c.backupRoot}
 	_, c.released = real.ReleaseAt(t, commit)
-	c.Secured = fixture.NewSecuredBy(t, c.released, 3, nil, fixture.OfRelease(commit))
+	c.Secured = fixture.NewSecuredBy(t, c.released, 3, nil, fixture.OfRelease(commit), fixture.With(c.backup...))
 	c.Start(c.Nodes...)
 
 	target := bank.Cluster{Bootstrap: c.Bootstrap, Dial: c.dialAsAdmin}
 	must(t, c.bank.Create(t.Context(), target))
 	c.work = c.bank.Start(t.Context(), target)
 	t.Cleanup(c.work.Stop)
-	must(t, c.work.Await(2))
+
+	c.Run(fmt.Sprint("topics create ", ordersTopic, " --partitions ", ordersPartitions))
+	c.producer = c.Client()
+	c.awaitProgress()
 	return c
+}
+
+// controllerLast returns the nodes in the order in which to restart them.
+func (c *busyCluster) controllerLast() []*fixture.Node {
+	metadata, err := c.SharedAdmin().BrokerMetadata(c.Context())
+	must(c.t, err)
+	controller := c.Node(int(metadata.Controller))
+	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *fixture.Node) bool { return n == controller })
+	return append(others, controller)
 }
 
 // replace restarts a node with another binary. The node stops while transactions are open, and misses some commits.
 func (c *busyCluster) replace(n *fixture.Node, program string) {
 	c.t.Helper()
+	c.awaitReplaceable(n, program)
+
 	must(c.t, c.work.Hold())
 	if status := n.Stop(); status != 0 {
 		c.t.Errorf("exit status of node %d = %d, want 0", n.ID, status)
 	}
 	c.work.Release()
-	must(c.t, c.work.Await(2))
+	c.awaitProgress()
 
 	n.Binary = program
 	c.Start(n)
+	c.Succeeds("status --wait=1m", "The cluster is healthy")
+	c.awaitProgress()
+}
+
+// awaitReplaceable waits until a binary accepts the node's configuration, and finds that the cluster can do without the node.
+func (c *busyCluster) awaitReplaceable(n *fixture.Node, program string) {
+	c.t.Helper()
+	args := []string{"check-config", "server.properties", "--cluster"}
+	for _, property := range n.Properties {
+		args = append(args, "--override", property)
+	}
+
+	c.Eventually(func() error {
+		check := exec.Command(program, args...)
+		check.Dir = n.Home()
+		if output, err := check.CombinedOutput(); err != nil {
+			return fmt.Errorf("check-config on node %d: %w\n%s", n.ID, err, output)
+		}
+		return nil
+	})
+}
+
+func (c *busyCluster) awaitProgress() {
+	c.t.Helper()
+	c.writeOrder()
 	must(c.t, c.work.Await(2))
+}
+
+// writeOrder writes the same record to every partition.
+func (c *busyCluster) writeOrder() {
+	c.t.Helper()
+	number := len(c.orders)
+	var records []*kgo.Record
+	for p := range int32(ordersPartitions) {
+		records = append(records, &kgo.Record{Topic: ordersTopic, Partition: p, Key: []byte("k"), Value: fmt.Append(nil, number)})
+	}
+	c.SendRecords(c.producer, records...)
+	c.orders = append(c.orders, fmt.Sprintf("%d:k=%[1]d", number))
+}
+
+// readOrders returns the orders that every partition has.
+func (c *busyCluster) readOrders(u fixture.User) []string {
+	c.t.Helper()
+	common := u.Read(ordersTopic, 0)
+	for p := int32(1); p < ordersPartitions; p++ {
+		orders := u.Read(ordersTopic, p)
+		length := min(len(common), len(orders))
+		fixture.Equal(c.t, orders[:length], common[:length]...)
+		common = common[:length]
+	}
+	return common
+}
+
+// writeThroughRedo returns once each of the nodes has a redo file in use.
+func (c *busyCluster) writeThroughRedo(nodes ...*fixture.Node) {
+	c.t.Helper()
+	for _, n := range nodes {
+		real.Until(c.t, 2*time.Minute, fmt.Sprintf("node %d uses a redo file", n.ID), func() bool {
+			c.writeOrder()
+			marks, _ := os.ReadFile(filepath.Join(n.Dir, layout.HighWatermarkFile))
+			return strings.Contains(string(marks), "#redo")
+		})
+	}
+	c.writeOrder()
+}
+
+// declareTeam gives the orders to a team, whose application writes them from then on.
+func (c *busyCluster) declareTeam() {
+	const team = "teams: [{name: shop, limits: {min.replicas: 3}, applications: [User:shop-app]}]"
+	file := filepath.Join(c.t.TempDir(), "teams.yaml")
+	must(c.t, os.WriteFile(file, []byte(team), 0o600))
+	c.Run("configs alter --user shop-app --add-config SCRAM-SHA-512=[password=shop-password]")
+	c.Run("apply " + file)
+	c.Await("topics create shop.single --replication-factor 1 --dry-run", "(min.replicas)")
+
+	application := c.Login("shop-app", "shop-password")
+	for _, n := range c.Nodes {
+		application.At(n.Addr).Await("topics list", ordersTopic)
+	}
+	c.producer = application.Client()
+}
+
+// awaitSealedBackup returns once the backup has every order, and is in the format that the previous release cannot continue.
+func (c *busyCluster) awaitSealedBackup() {
+	real.Until(c.t, time.Minute, "a snapshot of version 2", func() bool {
+		c.writeOrder()
+		c.Await("backup now", "complete up to")
+		snapshots, _ := filepath.Glob(filepath.Join(c.backupRoot, "barnabas-backup/*/snapshots/*"))
+		return slices.ContainsFunc(snapshots, func(file string) bool {
+			data, _ := os.ReadFile(file)
+			return len(data) > 0 && data[0] == 2
+		})
+	})
+}
+
+// prepareRollback takes the steps that come before the first node goes back.
+func (c *busyCluster) prepareRollback() {
+	crashed := c.controllerLast()[0]
+	crashed.Kill()
+	c.awaitProgress()
+	c.Start(crashed)
+	fixture.Contains(c.t, crashed.Output(), "replayed the redo file")
+
+	real.Run(c.t, time.Minute, exec.Command(real.Binary(c.t), "init", "--out", c.Out, "--fsync"))
+	c.Copy("server.properties", c.Nodes...)
+
+	keys := regexp.MustCompile(`team\.shop\.[a-z.]+`).FindAllString(c.Run("configs describe --broker-defaults"), -1)
+	slices.Sort(keys)
+	c.Run("configs alter --broker-defaults --delete-config " + strings.Join(slices.Compact(keys), ","))
+}
+
+// restore returns a new node of a binary, on which the backup has been restored.
+func (c *busyCluster) restore(program string, properties ...string) *fixture.Cluster {
+	restored := fixture.New(c.t, 1)
+	restored.Node(1).Binary = program
+	restored.Start(restored.Nodes...)
+
+	store := fixture.PropertiesFile(c.t, slices.Concat(c.backup, properties)...)
+	restored.Succeeds("restore --from "+store, "It is a consistent cut")
+	return restored
 }
 
 // checkLedger ends the bank's work, and fails the test for whatever was lost, duplicated or left open.
