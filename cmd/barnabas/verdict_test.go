@@ -78,6 +78,7 @@ func compareEveryProperty(t *testing.T, bad func(*config.Definition) []string) {
 // The value is no number, boolean, address, regular expression, class or existing file.
 //
 //tier:interop starts a broker for each property
+//race:off repeats one startup with each property
 func TestCheckConfigAgreesWithStart(t *testing.T) {
 	compareEveryProperty(t, func(d *config.Definition) []string {
 		switch {

@@ -58,6 +58,7 @@ func startTeamRun(t *testing.T) *teamRun {
 	return r
 }
 
+//race:off sends one request at a time
 func TestRandomRequestsAreRejectedExactlyIfTheyBreakALimit(t *testing.T) {
 	r := startTeamRun(t)
 	actions := map[string]func(){

@@ -237,6 +237,7 @@ func (x backedUp) afterRestore(check func(backedUp, backup.Report) error) error 
 	return check(restored, report)
 }
 
+//race:off simulates a long time, and TestBackup runs the same code amid faults
 func TestCutsGoOnWithoutUnreadableGroupsAndExcludedTopics(t *testing.T) {
 	onBackedUpCluster(t, func(x backedUp) error {
 		b := bank.New(bank.Options{Rate: 4, Interval: time.Second})

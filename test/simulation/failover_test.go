@@ -15,6 +15,8 @@ import (
 
 // TestFailoverTimes checks the failure detector's bounds in virtual time, with its
 // default setting. Session expiry is too late for them.
+//
+//race:off repeats one scenario with each fault
 func TestFailoverTimes(t *testing.T) {
 	isolate := func(m *machine, d time.Duration) {
 		for _, other := range m.w.machines {

@@ -91,7 +91,7 @@ func simulatePowerLosses(mode fsyncMode) func(uint64, []fault, *history, *totals
 	}
 }
 
-//race:both divides its seeds
+//race:off repeats the simulation with further seeds
 func TestByDefaultAPowerLossOfAllBrokersLosesNothing(t *testing.T) {
 	s := readSettings(t)
 	s.simulate = simulatePowerLosses(defaultFsync())

@@ -143,6 +143,8 @@ func TestTierDownloadsInParallelAndDelaysNoLocalRead(t *testing.T) {
 }
 
 // KAFKA-16780
+//
+//race:off writes many segments, and TestTieredTopics runs the same code amid faults
 func TestTierReadsFewIndexesOfALongLog(t *testing.T) {
 	onTieredCluster(t, func(x *tiered) {
 		x.set("segment.ms=1")

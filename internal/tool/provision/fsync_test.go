@@ -28,6 +28,7 @@ func (s site) fsyncs(want ...string) {
 	}
 }
 
+//race:off writes certificates in one goroutine
 func TestTheLastFsyncOptionAppliesToPresentAndLaterNodes(t *testing.T) {
 	options := []string{"", "--fsync", "--no-fsync"}
 	for _, first := range options {
