@@ -5,6 +5,7 @@ package groups
 import (
 	"testing"
 
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
@@ -22,11 +23,12 @@ var consumerProtocol = []string{
 func TestMembersOfTheConsumerProtocolShareARecordStream(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, consumerProtocol...)
-	for name, start := range map[string]startMember{
-		"java-4.1.0":       consumerMember(),
-		"java-4.1.0-range": consumerMember("group.remote.assignor=range"),
-		"confluent-kafka":  python("confluent-kafka-consumer"),
-	} {
+	kinds := map[string]startMember{"java-4.1.0": consumerMember(), "confluent-kafka": python("confluent-kafka-consumer")}
+	if load.EveryVariant() {
+		kinds["java-4.1.0-range"] = consumerMember("group.remote.assignor=range")
+	}
+
+	for name, start := range kinds {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			shareStream(t, b.Addr, name, start)

@@ -127,6 +127,8 @@ func TestScenarioGivesTheGoldenTree(t *testing.T) {
 
 // TestApacheKafkaRunsOnTheEmbeddedZooKeeper puts two real brokers on our
 // server and takes them through the whole scenario.
+//
+//tier:release starts two Kafka brokers, and other tests of CI run one on this server
 func TestApacheKafkaRunsOnTheEmbeddedZooKeeper(t *testing.T) {
 	versions := []string{"3.9.1"}
 	if load.EveryVariant() {

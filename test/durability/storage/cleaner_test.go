@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
@@ -115,7 +116,12 @@ func (w *world) batches(topic string) []string {
 // Both cleaners get a copy of the same directory, and keep the same records in the
 // same batches. Kafka 2.8 writes no delete horizon into them.
 func TestTheCleanersKeepTheSameRecords(t *testing.T) {
-	for _, kafka := range []string{"3.9.1", "2.8.2"} {
+	versions := []string{"3.9.1"}
+	if load.EveryVariant() {
+		versions = append(versions, "2.8.2")
+	}
+
+	for _, kafka := range versions {
 		t.Run(kafka, func(t *testing.T) { compareCleaners(t, kafka) })
 	}
 }

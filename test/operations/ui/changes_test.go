@@ -3,6 +3,7 @@
 package ui
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	recorded "barnabas/test/support/connect"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
@@ -33,7 +35,8 @@ func browseChanges(t *testing.T, addr, sasl string, uiArgs []string, settings ..
 	login := fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN")
 	ui := startUI(t, sasl, append(uiArgs, "--login", "--allow-writes", "--command-config", login)...)
 	t.Log(browse(t, "changes.js", append(settings, "UI="+urlOf(ui), "BARNABAS="+real.Binary(t), "BOOTSTRAP="+addr,
-		"SASL="+sasl, "SCRATCH="+t.TempDir(), "ROUTES="+strings.Join(changingRoutes(t), " "))...))
+		"SASL="+sasl, "SCRATCH="+t.TempDir(), "ROUTES="+strings.Join(changingRoutes(t), " "),
+		fmt.Sprint("EVERY_VARIANT=", load.EveryVariant()))...))
 }
 
 func withLogins(sasl string, more ...string) []string {

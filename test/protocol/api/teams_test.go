@@ -10,6 +10,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release starts a JVM, and CI checks the same limits with other clients
 func TestJavasClientsLearnWhichLimitOfTheirTeamTheyBreak(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

@@ -36,6 +36,22 @@ const ON_KAFKA = setting("CLUSTER") === "Kafka";
 const UNKNOWN = "It is unknown whether the change was made.";
 const PATIENCE_MS = 60_000;
 
+// One dialog handles a lost response and a double click for every action. So CI tries them only where a
+// repetition would store or skip records, delete them, or change who has access.
+const EVERY_VARIANT = setting("EVERY_VARIANT") === "true";
+const HARMFUL_TO_REPEAT = new Set([
+  "produce",
+  "send-again",
+  "replay",
+  "reset-offsets",
+  "empty-topic",
+  "delete-topic",
+  "create-acl",
+  "delete-acl",
+  "alter-user",
+  "cancel-moves", // its last step also ends the moves that the others have left
+]);
+
 assert.deepEqual(
   new Set(CHANGES.map(({ route }) => route)),
   new Set(setting("ROUTES").split(" ")),
@@ -161,6 +177,8 @@ for (const change of CHANGES.filter(({ needsBarnabas }) => !needsBarnabas || !ON
     if (disturbance.says !== change.says) await see(".notice.bad", "Nothing was changed.");
     awaitState(() => change.state(first), disturbance.state);
   });
+
+  if (!EVERY_VARIANT && !HARMFUL_TO_REPEAT.has(route)) continue;
 
   await selected(`${id} with a lost response`, async () => {
     await setUp(change, second);
