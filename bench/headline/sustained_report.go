@@ -76,25 +76,22 @@ func (r *results) headline() string {
 				row = append(row, "cannot keep that rate")
 				continue
 			}
-			row = append(row, c.claim(f.metric))
+			row = append(row, c.withoutRange(f.metric))
 		}
 		rows = append(rows, row)
 	}
 
 	text := table(rows)
-	if strings.Contains(text, notEstablished) {
-		text += "\nKafka's JVM was still warming up, so no ratio is claimed.\n"
+	if strings.Contains(text, warmingMark) {
+		text += "\n† Kafka's rounds had not settled, so it may be faster than this, and no ratio is claimed.\n"
 	}
 	return text
 }
 
-// claim returns the one number that a cell establishes.
-func (c *cell) claim(m metric) string {
-	switch {
-	case m == peakResident:
+// withoutRange returns a cell's median, with its mark if that is not established.
+func (c *cell) withoutRange(m metric) string {
+	if m == peakResident {
 		return c.format(m)
-	case c.StillWarming:
-		return notEstablished
 	}
-	return number(c.median(m))
+	return number(c.median(m)) + c.mark()
 }
