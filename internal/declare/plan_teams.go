@@ -139,9 +139,10 @@ func (p *planner) formerMembers(teams []spec.Team) map[spec.Binding]spec.Positio
 
 // notePartOfARole names an ACL that pruning leaves, if it may be what remains of a former member's role.
 func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
-	isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, b.Name), b) }
+	prefix := strings.TrimPrefix(b.Name, config.DeadLetterPrefix)
+	isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, prefix), b) }
 	for _, team := range teams {
-		if p.policy.Prune && slices.Contains(team.Prefixes, b.Name) && slices.ContainsFunc(spec.Roles, isOfRole) {
+		if p.policy.Prune && slices.Contains(team.Prefixes, prefix) && slices.ContainsFunc(spec.Roles, isOfRole) {
 			p.notef("the ACL \"%s\" stays, since its principal has no whole role in team %s", b, team.Name)
 		}
 	}

@@ -71,12 +71,14 @@ func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
 
 func TestPruningNamesWhatRemainsOfAFormerMembersRole(t *testing.T) {
 	old := loadText(t, "teams: [{name: shop, applications: [User:b]}]")
-	current := stateOf(&spec.Spec{Defaults: old.Defaults, ACLs: old.ACLs[:1]})
+	for i, remaining := range old.ACLs {
+		current := stateOf(&spec.Spec{Defaults: old.Defaults, ACLs: old.ACLs[i : i+1]})
 
-	plan, faults := newPlan(loadText(t, "teams: [{name: shop}]"), current, Policy{Prune: true})
-	notes := strings.Join(plan.Notes, "\n")
-	if len(faults) > 0 || !strings.Contains(notes, "User:b") || !strings.Contains(notes, "no whole role in team shop") {
-		t.Errorf("faults = %v, notes = %q; want only a note that User:b keeps its ACL", faults, notes)
+		plan, faults := newPlan(loadText(t, "teams: [{name: shop}]"), current, Policy{Prune: true})
+		notes := strings.Join(plan.Notes, "\n")
+		if len(faults) > 0 || !strings.Contains(notes, "User:b") || !strings.Contains(notes, "no whole role in team shop") {
+			t.Errorf("with %v: faults = %v, notes = %q; want only a note that User:b keeps it", remaining, faults, notes)
+		}
 	}
 }
 
