@@ -252,9 +252,6 @@ func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 		return err
 	}
 	defer ref.Release()
-	if err := ref.File.Truncate(size); err != nil {
-		return err
-	}
 	s.Size.Store(size)
 	s.ReservedTo.Store(0)
 	s.WritebackAt = 0
@@ -287,9 +284,13 @@ func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 	s.Times.Keep(n)
 	s.Txns.Truncate(offset)
 
-	// Entries for truncated records must not survive a crash.
+	// The entries go before their records. A power loss can bring the file's old size back, with zeros
+	// after the new end, and recovery would skip those if an entry pointed beyond them.
 	swap := func(f func()) { f() }                                  // busy blocks appends
 	if err := l.files().Lazily().SyncIndexes(s, swap); err != nil { // missing ones are rebuilt
+		return err
+	}
+	if err := ref.File.Truncate(size); err != nil {
 		return err
 	}
 
