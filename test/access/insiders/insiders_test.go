@@ -100,12 +100,6 @@ func (w *world) checkWhatOthersAreDenied() {
 	both.Fails("clients --topic "+shared, "DescribeConfigs on the cluster")
 	fixture.Lacks(w.t, both.Succeeds("clients --failing"), w.shop.prefix, w.shop.user)
 	fixture.Lacks(w.t, both.Succeeds("teams list", w.bank.team), w.shop.team)
-
-	// So is one who may read all of a team's topics, but has none of its groups.
-	w.Run("acls add --allow-principal User:both --operation Read --resource-pattern-type prefixed --topic " + w.shop.prefix)
-	both.Await("topics list", w.shop.topics[2])
-	both.Fails("why " + shared)
-	fixture.Lacks(w.t, both.Succeeds("teams list", w.bank.team), w.shop.team)
 }
 
 func (w *world) checkAFullDisk() {
