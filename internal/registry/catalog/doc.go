@@ -21,5 +21,5 @@
 //     it reveals the versions that a readable one imports, and nothing else of their subjects.
 //  6. The memory budget rejects only changes that add something. Apply takes every record.
 //  7. A new version of a subject by which a topic rejects records needs AlterConfigs on that topic.
-//     That holds through an alias too, so setting one needs AlterConfigs on the topic of its target.
+//     Through an alias, that right on the target's own topic suffices, and setting an alias needs it.
 package catalog

@@ -80,15 +80,15 @@ func (u UnreadTopics) Error() string {
 	return "the configs of these topics have not been read: " + strings.Join(u, ", ")
 }
 
-// validatingTopics returns the topics that validate by a subject, directly or through an alias.
+// validatingTopics returns the topics that validate by one of the subjects.
 // It needs no rules of those for which skip is true.
-func (q *Request) validatingTopics(subject string, records []string, skip func(topic string) bool) ([]string, error) {
+func (q *Request) validatingTopics(subjects, records []string, skip func(topic string) bool) ([]string, error) {
 	if q.TopicRules == nil {
 		return nil, nil
 	}
 
 	var validating, unread []string
-	for _, name := range append(q.aliasesOf(subject), subject) {
+	for _, name := range subjects {
 		for _, topic := range slices.DeleteFunc(PossibleTopics(name), skip) {
 			if rules, isRead := q.TopicRules[topic]; !isRead {
 				unread = append(unread, topic)
@@ -105,8 +105,8 @@ func (q *Request) validatingTopics(subject string, records []string, skip func(t
 	return validating, nil
 }
 
-// authorizeAlias keeps a stranger from blocking a subject. Once a topic validates through an alias, a new
-// version of the target needs a right on that topic, which the target's owner may lack.
+// authorizeAlias keeps a stranger from blocking a subject's producers. Once a topic validates through an
+// alias, Write no longer suffices for a new version of the target.
 func (q *Request) authorizeAlias(subject, target string) error {
 	if target == setting[string](q.configs[subject], "alias") { // tools send a whole config back to change one field
 		return nil
@@ -129,20 +129,32 @@ func (c *Catalog) aliasesOf(subject string) (aliases []string) {
 }
 
 // authorizeNewVersion keeps a producer from replacing the schema that checks its records. It asks for
-// the right that could also turn the check off.
+// the right that could also turn the check off. An alias does not bind its target's owner, in whose
+// hands it has put the schema.
 func (q *Request) authorizeNewVersion(subject string, records []string) error {
 	if q.Access == nil {
 		return nil
 	}
 
 	mayConfigure := func(topic string) bool { return q.Access.Allows(acl.AlterConfigs, topic) }
-	topics, err := q.validatingTopics(subject, records, mayConfigure)
+	own := schema.TopicOfSubject(subject)
+	subjects := []string{subject}
+	if !mayConfigure(own) {
+		subjects = append(subjects, q.aliasesOf(subject)...)
+	}
+
+	topics, err := q.validatingTopics(subjects, records, mayConfigure)
 	for _, topic := range topics {
-		if !q.TopicRules[topic].WarnOnly {
-			q.Access.Denied(acl.AlterConfigs, topic)
-			return Errorf(Forbidden, "Not authorized: %s rejects records by subject '%s', so a new version needs AlterConfigs "+
-				"on that topic. Register the schema before you deploy its producer", q.nameTopic(topic), subject)
+		if q.TopicRules[topic].WarnOnly {
+			continue
 		}
+		q.Access.Denied(acl.AlterConfigs, topic)
+		by, needed := "subject", "that topic"
+		if !ValidatesBy(topic, q.TopicRules[topic], subject, records...) {
+			by, needed = "an alias of subject", "that topic or on the topic "+own
+		}
+		return Errorf(Forbidden, "Not authorized: %s rejects records by %s '%s', so a new version needs AlterConfigs "+
+			"on %s. Register the schema before you deploy its producer", q.nameTopic(topic), by, subject, needed)
 	}
 	return err
 }
@@ -158,7 +170,8 @@ func (q *Request) checkUsable(subject string, c *candidate) error {
 		return nil
 	}
 
-	topics, err := q.validatingTopics(subject, RecordNames(c.parsed, c.format), func(string) bool { return false })
+	subjects := append(q.aliasesOf(subject), subject)
+	topics, err := q.validatingTopics(subjects, RecordNames(c.parsed, c.format), func(string) bool { return false })
 	for _, topic := range topics {
 		if q.TopicRules[topic].Level != config.LevelID {
 			const format = "Invalid schema: %s checks payloads by this subject, and brokers cannot use the schema for that: %.2000v"

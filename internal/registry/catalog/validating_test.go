@@ -86,13 +86,27 @@ func TestAProducerCannotAddAVersionByWhichATopicRejectsRecords(t *testing.T) {
 		}
 
 		_, read, err := registerWithRules(admin.catalog, everywhere(acl.AlterConfigs), rules, c.subject, c.schema)
-		if bindsHidden := c.subject == "hidden-eu" || c.subject == "lent"; bindsHidden {
+		if c.subject == "hidden-eu" {
 			if !isForbidden(err) {
 				t.Errorf("a deployer's new version of %s: error = %v, want a denial", c.subject, err)
 			}
 		} else if err != nil || len(read) > 0 {
 			t.Errorf("a deployer's new version of %s: error = %v after reading %q, want none of either", c.subject, err, read)
 		}
+	}
+}
+
+func TestADenialThroughAnAliasNamesItAndBothRights(t *testing.T) {
+	admin := sender{t: t, catalog: New()}
+	admin.expect("lent", func(q *Request) (any, error) {
+		return q.SetConfig("hidden-value", Config{"alias": marshal("lent-value")})
+	})
+
+	rules := TopicRules{"hidden": {Value: config.TopicName}}
+	_, _, err := registerWithRules(admin.catalog, everywhere(acl.Write), rules, "lent-value", titled("A"))
+	const want = "by an alias of subject 'lent-value', so a new version needs AlterConfigs on that topic or on the topic lent."
+	if !isForbidden(err) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {
+		t.Errorf("error = %v, want a denial with %q and without the hidden topic", err, want)
 	}
 }
 
