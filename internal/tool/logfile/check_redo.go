@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/redo"
 	"barnabas/internal/sys/vfs"
@@ -18,27 +19,51 @@ import (
 
 // awaitsReplay reports a partition whose segments lack bytes that its log directory's redo file has.
 func (k *checker) awaitsReplay(dir string) {
-	full, _ := filepath.Abs(dir) // so that "." has a name; it has been listed
-	logDir := filepath.Dir(full)
-	if k.unreplayed[logDir] == nil {
-		partitions, err := findUnreplayed(logDir)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			k.unreadable(filepath.Join(logDir, layout.RedoFile), err)
-		}
-		k.unreplayed[logDir] = partitions
-	}
+	// dir has been listed. A symbolic link may lead into its log directory, or out of it.
+	named, _ := filepath.Abs(dir)
+	resolved, _ := filepath.EvalSymlinks(named)
 
-	if k.unreplayed[logDir][filepath.Base(full)] {
-		k.unread = true
-		k.bad(dir, "it lacks records that are only in %s; start the broker once, which writes them to the segments", layout.RedoFile)
+	for _, path := range []string{named, resolved} {
+		if k.unreplayedIn(filepath.Dir(path))[filepath.Base(path)] {
+			k.unread = true
+			k.bad(dir, "it lacks records that are only in %s; start the broker once, which writes them to the segments", layout.RedoFile)
+			return
+		}
 	}
 }
 
+// unreplayedIn reads a log directory's redo file once, and reports one that cannot restore all its records.
+func (k *checker) unreplayedIn(logDir string) map[string]bool {
+	logDir, _ = filepath.EvalSymlinks(logDir)
+	if partitions, isRead := k.unreplayed[logDir]; isRead {
+		return partitions
+	}
+
+	file := filepath.Join(logDir, layout.RedoFile)
+	partitions, condition, err := findUnreplayed(logDir)
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		k.unreadable(file, err)
+	case condition == redo.Damaged && usesRedo(logDir):
+		k.unread = true
+		k.bad(file, "it is missing or corrupt; after a power loss, the segments may lack acknowledged records")
+	}
+	k.unreplayed[logDir] = partitions
+	return partitions
+}
+
+// usesRedo reports whether some records of a log directory may be durable only in its redo file.
+func usesRedo(logDir string) bool {
+	highWatermarks := checkpoint.NewOffsetFile(vfs.OS, filepath.Join(logDir, layout.HighWatermarkFile))
+	_, _ = highWatermarks.Read() // the other checks report errors
+	return highWatermarks.Flags()&checkpoint.UsesRedo != 0
+}
+
 // findUnreplayed returns the names of the partition directories that a replay would change.
-func findUnreplayed(logDir string) (map[string]bool, error) {
+func findUnreplayed(logDir string) (map[string]bool, redo.Condition, error) {
 	unreplayed := map[string]bool{}
 	markers := map[string][]redo.MarkerID{}
-	_, err := redo.Read(vfs.OS, filepath.Join(logDir, layout.RedoFile), func(e redo.Entry, data []byte) error {
+	condition, err := redo.Read(vfs.OS, filepath.Join(logDir, layout.RedoFile), func(e redo.Entry, data []byte) error {
 		name := e.Partition.String()
 		if unreplayed[name] || !layout.ValidDirName(e.Partition) {
 			return nil
@@ -53,7 +78,7 @@ func findUnreplayed(logDir string) (map[string]bool, error) {
 		}
 		return nil
 	})
-	return unreplayed, err
+	return unreplayed, condition, err
 }
 
 func markersIn(dir string) (markers []redo.MarkerID) {

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/redo"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/tool/cli"
 )
 
 // writeRedoFile gives a log directory a redo file with one entry.
@@ -56,6 +57,59 @@ func TestACopyIsIncompleteWhileRecordsAreOnlyInTheRedoFile(t *testing.T) {
 			complete := strings.Contains(out, "has every whole batch")
 			if problems != c.incomplete || complete == c.incomplete {
 				t.Errorf("problems = %t, complete = %t; want %t and %t:\n%s", problems, complete, c.incomplete, !c.incomplete, out)
+			}
+		})
+	}
+}
+
+func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
+	for name, c := range map[string]struct {
+		checkpoint string
+		redoFile   []byte
+		incomplete bool
+	}{
+		"no file":                   {"0\n1\n#redo 0 0\n", nil, true},
+		"a truncated file":          {"0\n1\n#redo 0 0\n", []byte("x"), true},
+		"a stale truncated file":    {"0\n0\n", []byte("x"), false},
+		"no file after a clean end": {"0\n0\n", nil, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, problems, _ := checked(t, "d", func(dir string) {
+				write(t, []byte(c.checkpoint), dir, layout.HighWatermarkFile)
+				if c.redoFile != nil {
+					write(t, c.redoFile, dir, layout.RedoFile)
+				}
+			})
+
+			complete := strings.Contains(out, "has every whole batch")
+			if problems != c.incomplete || complete == c.incomplete {
+				t.Errorf("problems = %t, complete = %t; want %t and %t:\n%s", problems, complete, c.incomplete, !c.incomplete, out)
+			}
+		})
+	}
+}
+
+func TestTheRedoFileIsFoundThroughASymbolicLink(t *testing.T) {
+	for _, name := range []string{"into the log directory", "out of the log directory"} {
+		t.Run(name, func(t *testing.T) {
+			actual, link := filepath.Join(t.TempDir(), "mixed-0"), filepath.Join(t.TempDir(), "mixed-0")
+			if err := os.CopyFS(actual, os.DirFS("../../storage/testdata/kafka-3.9.1/mixed-0")); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.Symlink(actual, link); err != nil {
+				t.Fatal(err)
+			}
+			write(t, nil, actual, "barnabas-redo.0000000000000001.deleted")
+			logDir := filepath.Dir(actual)
+			if name == "out of the log directory" {
+				logDir = filepath.Dir(link)
+			}
+			writeRedoFile(t, logDir, redo.Entry{Partition: wire.TopicPartition{Topic: "mixed"}, Marker: 1}, []byte("other bytes"))
+
+			var out strings.Builder
+			err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &out, Err: &out}, []string{"--log-dirs", link})
+			if err != cli.ErrReported || strings.Count(out.String(), "only in "+layout.RedoFile) != 1 {
+				t.Errorf("error = %v, want one report of the redo file:\n%s", err, out.String())
 			}
 		})
 	}
