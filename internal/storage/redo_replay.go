@@ -48,12 +48,13 @@ type segmentName struct {
 
 type scannedSegment struct {
 	path     string
-	size     int64 // after the entries so far; -1 if the file is missing
+	found    int64 // the file's size; -1 if it is missing
+	size     int64 // the same after the entries so far
 	modified time.Time
 }
 
-// scanRedo calls apply for each entry that belongs into its segment.
-func scanRedo(fsys vfs.FS, dir string, apply func(redo.Entry, []byte) error) (*redoScan, error) {
+// scanRedo calls apply for each entry that belongs into its segment. grows is set if the file ends before the entry does.
+func scanRedo(fsys vfs.FS, dir string, apply func(e redo.Entry, data []byte, grows bool) error) (*redoScan, error) {
 	s := &redoScan{
 		fsys: fsys, dir: dir,
 		partitions: map[wire.TopicPartition]*scannedPartition{},
@@ -72,7 +73,7 @@ func scanRedo(fsys vfs.FS, dir string, apply func(redo.Entry, []byte) error) (*r
 		if fits, err := s.extend(e, len(data)); !fits {
 			return err
 		}
-		return apply(e, data)
+		return apply(e, data, e.Position+int64(len(data)) > s.segments[segmentName{e.Partition, e.Base}].found)
 	})
 	if s.condition == redo.Damaged {
 		s.doubt = layout.RedoFile + " is corrupt"
@@ -125,12 +126,13 @@ func (s *redoScan) extend(e redo.Entry, bytes int) (bool, error) {
 	name := segmentName{e.Partition, e.Base}
 	seg := s.segments[name]
 	if seg == nil {
-		seg = &scannedSegment{path: filepath.Join(s.dir, e.Partition.String(), layout.OffsetName(e.Base, layout.LogSuffix)), size: -1}
+		seg = &scannedSegment{path: filepath.Join(s.dir, e.Partition.String(), layout.OffsetName(e.Base, layout.LogSuffix)), found: -1}
 		if info, err := s.fsys.Stat(seg.path); err == nil {
-			seg.size, seg.modified = info.Size(), info.ModTime()
+			seg.found, seg.modified = info.Size(), info.ModTime()
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return false, err
 		}
+		seg.size = seg.found
 		s.segments[name] = seg
 	}
 
@@ -145,7 +147,7 @@ func (s *redoScan) extend(e redo.Entry, bytes int) (bool, error) {
 // judgeRedo distrusts a directory that has lost its page cache, unless replay restores all that its redo
 // file has made durable.
 func (s Survey) judgeRedo(fsys vfs.FS, dir string) {
-	scan, err := scanRedo(fsys, dir, func(redo.Entry, []byte) error { return nil })
+	scan, err := scanRedo(fsys, dir, func(redo.Entry, []byte, bool) error { return nil })
 	switch {
 	case err != nil:
 		s.Distrust(dir, layout.RedoFile+" is unreadable")
@@ -174,7 +176,7 @@ func (d *logDir) replayRedo() error {
 			t.segment.Close()
 		}
 	}()
-	scan, err := scanRedo(d.FS(), d.Path(), func(e redo.Entry, data []byte) error {
+	scan, err := scanRedo(d.FS(), d.Path(), func(e redo.Entry, data []byte, grows bool) error {
 		name := segmentName{e.Partition, e.Base}
 		if targets[name] == nil {
 			t := &replayed{}
@@ -182,7 +184,8 @@ func (d *logDir) replayRedo() error {
 			t.segment = t.files.NewSegment(e.Base, 0)
 			targets[name] = t
 		}
-		if d.sameCache { // the bytes are there, and only lack their fsync
+		// The bytes are there and only lack their fsync, unless the files were copied while the broker ran.
+		if d.sameCache && !grows {
 			return nil
 		}
 		return targets[name].write(data, e.Position)

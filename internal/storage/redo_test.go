@@ -126,6 +126,21 @@ func TestWhatReplayCannotRestoreIsReported(t *testing.T) {
 	}
 }
 
+func TestASegmentThatWasCopiedTooEarlyIsCompletedWithoutAReboot(t *testing.T) {
+	b := newRedoBroker(t)
+	segment := "/d/t-0/" + layout.OffsetName(0, ".log")
+	early := readFile(t, b.disk, segment)
+	appendPlain(t, b.l, 1, 0, "third")
+
+	disk := b.disk.CrashClone(vfs.KillProcess, nil)
+	must(t, vfs.WriteFile(disk, segment, early, 0o644))
+	m := open(t, fsyncing(t, allTopics, disk, newClock()))
+	defer m.Close()
+	if l, _ := m.Log(tp0); !m.dirs[0].sameCache || l.EndOffset() != 3 {
+		t.Errorf("the same page cache = %t, end = %d; want true and 3", m.dirs[0].sameCache, l.EndOffset())
+	}
+}
+
 func TestACorruptLastWriteLeavesEveryLogUnverified(t *testing.T) {
 	b := newRedoBroker(t)
 	disk := b.disk.CrashClone(vfs.LoseUnsynced, nil)
