@@ -100,6 +100,12 @@ func (w *world) checkWhatOthersAreDenied() {
 	both.Fails("clients --topic "+shared, "DescribeConfigs on the cluster")
 	fixture.Lacks(w.t, both.Succeeds("clients --failing"), w.shop.prefix, w.shop.user)
 	fixture.Lacks(w.t, both.Succeeds("teams list", w.bank.team), w.shop.team)
+
+	// Reading all topics of a team does not suffice without its groups.
+	w.Run("acls add --allow-principal User:both --operation Read --resource-pattern-type prefixed --topic " + w.shop.prefix)
+	both.Await("topics list", w.shop.topics[1])
+	both.Fails("why " + shared)
+	fixture.Lacks(w.t, both.Succeeds("teams list", w.bank.team), w.shop.team)
 }
 
 func (w *world) checkAFullDisk() {
