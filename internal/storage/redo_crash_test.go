@@ -190,11 +190,7 @@ func (r *redoRun) append(logs []*Log) {
 		written[l] = map[int64]string{}
 		for range r.rng.IntN(3) {
 			r.values++
-			value := fmt.Sprintf("%d-%0*d", r.values, r.rng.IntN(900), 0)
-			b := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
-			b.Append(r.clock.Now().UnixMilli(), []byte{byte(r.values % 5)}, []byte(value))
-			set, err := b.Build()
-			must(r.t, err)
+			value, set := r.batch()
 			info, err := l.Append(AppendRequest{Records: set, LogAppendTime: -1, DeferSync: true})
 			must(r.t, err)
 			r.ledger[l.tp].possible[value], written[l][info.FirstOffset] = info.FirstOffset, value
@@ -211,6 +207,20 @@ func (r *redoRun) append(logs []*Log) {
 	committing.Wait()
 	for l, records := range written {
 		maps.Copy(r.ledger[l.tp].acked, records)
+	}
+}
+
+// batch returns a new value and its batch, whose size is a multiple of eight. Otherwise a sector could hold
+// fewer of its bytes, whose loss looks like damage and is reported as such (see segment.CorruptBatch).
+func (r *redoRun) batch() (value string, set []byte) {
+	for value = fmt.Sprintf("%d-%0*d", r.values, r.rng.IntN(900), 0); ; value += "0" {
+		b := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
+		b.Append(r.clock.Now().UnixMilli(), []byte{byte(r.values % 5)}, []byte(value))
+		set, err := b.Build()
+		must(r.t, err)
+		if len(set)%8 == 0 {
+			return value, set
+		}
 	}
 }
 
@@ -262,7 +272,7 @@ func (r *redoRun) recover(disk *vfs.Mem, before map[wire.TopicPartition]partitio
 	var second []*vfs.Mem
 	var fsys vfs.FS = disk
 	if again {
-		fsys = r.crashing(disk, 8*r.stride, func(crashed *vfs.Mem) { second = append(second, crashed) })
+		fsys = r.crashing(disk, max(24, 8*r.stride), func(crashed *vfs.Mem) { second = append(second, crashed) })
 	}
 	sizes := segmentSizes(r.t, disk)
 	o := r.options(fsys)
