@@ -105,8 +105,21 @@ func (p *planner) checkLeastReplicas(topic spec.Topic) {
 	}
 }
 
-// formerMembers returns the ACLs of whoever has a whole role in a team, or had it for a prefix that the
-// team gives up. Other ACLs on its names stay, since another file may have granted them.
+// withFormerPrefixes returns the teams, each also with the prefixes that it gives up in this run.
+func (p *planner) withFormerPrefixes(teams []spec.Team) []spec.Team {
+	teams = slices.Clone(teams)
+	for i, team := range teams {
+		for _, old := range slices.Concat(p.state.formerTeams, p.teams.before.Teams()) {
+			if old.Name == team.Name {
+				teams[i].Prefixes = slices.Concat(teams[i].Prefixes, old.Prefixes)
+			}
+		}
+	}
+	return teams
+}
+
+// formerMembers returns the ACLs of whoever has a whole role in a team. Other ACLs on its names stay,
+// since another file may have granted them.
 func (p *planner) formerMembers(teams []spec.Team) map[spec.Binding]spec.Position {
 	// holders has the principals with an ACL on a name, so that each role is sought only among those.
 	holders := map[string]map[string]bool{}
@@ -119,14 +132,7 @@ func (p *planner) formerMembers(teams []spec.Team) map[spec.Binding]spec.Positio
 
 	found := map[spec.Binding]spec.Position{}
 	for _, team := range teams {
-		prefixes := slices.Clone(team.Prefixes)
-		for _, old := range slices.Concat(p.state.formerTeams, p.teams.before.Teams()) {
-			if old.Name == team.Name {
-				prefixes = append(prefixes, old.Prefixes...)
-			}
-		}
-
-		for _, prefix := range prefixes {
+		for _, prefix := range team.Prefixes {
 			for principal := range holders[prefix] {
 				for _, binding := range p.wholeRoles(principal, prefix) {
 					found[binding] = team.At
@@ -139,10 +145,13 @@ func (p *planner) formerMembers(teams []spec.Team) map[spec.Binding]spec.Positio
 
 // notePartOfARole names an ACL that pruning leaves, if it may be what remains of a former member's role.
 func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
-	prefix := strings.TrimPrefix(b.Name, config.DeadLetterPrefix)
-	isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, prefix), b) }
+	isOnPrefix := func(prefix string) bool {
+		isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, prefix), b) }
+		isNamed := strings.TrimPrefix(b.Name, config.DeadLetterPrefix) == prefix
+		return isNamed && slices.ContainsFunc(spec.Roles, isOfRole) || isOfStreams(b, prefix)
+	}
 	for _, team := range teams {
-		if p.policy.Prune && slices.Contains(team.Prefixes, prefix) && slices.ContainsFunc(spec.Roles, isOfRole) {
+		if p.policy.Prune && slices.ContainsFunc(team.Prefixes, isOnPrefix) {
 			p.notef("the ACL \"%s\" stays, since its principal has no whole role in team %s", b, team.Name)
 		}
 	}
@@ -162,12 +171,17 @@ func (p *planner) wholeRoles(principal, prefix string) (held []spec.Binding) {
 
 		// The files may have lost the id of its Streams application together with the member.
 		for b := range p.state.acls {
-			if b.Principal == principal && strings.HasPrefix(b.Name, prefix) && b == spec.StreamsBinding(principal, strings.TrimSuffix(b.Name, "-")) {
+			if b.Principal == principal && isOfStreams(b, prefix) {
 				held = append(held, b)
 			}
 		}
 	}
 	return held
+}
+
+// isOfStreams reports whether an ACL is that of a Kafka Streams application whose id has a prefix.
+func isOfStreams(b spec.Binding, prefix string) bool {
+	return strings.HasPrefix(b.Name, prefix) && b == spec.StreamsBinding(b.Principal, strings.TrimSuffix(b.Name, "-"))
 }
 
 // noteUndeclaredTopics names the topics of the declared teams that no file has. It leaves out those

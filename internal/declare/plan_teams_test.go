@@ -70,14 +70,31 @@ func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
 }
 
 func TestPruningNamesWhatRemainsOfAFormerMembersRole(t *testing.T) {
-	old := loadText(t, "teams: [{name: shop, applications: [User:b]}]")
-	for i, remaining := range old.ACLs {
-		current := stateOf(&spec.Spec{Defaults: old.Defaults, ACLs: old.ACLs[i : i+1]})
+	old := loadText(t, "teams: [{name: shop, streams: [shop.x], applications: [User:b]}]")
+	for _, next := range []string{"teams: [{name: shop}]", "teams: [{name: shop, prefixes: [store.]}]"} {
+		for i, remaining := range old.ACLs {
+			current := stateOf(&spec.Spec{Defaults: old.Defaults, ACLs: old.ACLs[i : i+1]})
 
-		plan, faults := newPlan(loadText(t, "teams: [{name: shop}]"), current, Policy{Prune: true})
-		notes := strings.Join(plan.Notes, "\n")
-		if len(faults) > 0 || !strings.Contains(notes, "User:b") || !strings.Contains(notes, "no whole role in team shop") {
-			t.Errorf("with %v: faults = %v, notes = %q; want only a note that User:b keeps it", remaining, faults, notes)
+			plan, faults := newPlan(loadText(t, next), current, Policy{Prune: true})
+			notes := strings.Join(plan.Notes, "\n")
+			if len(faults) > 0 || !strings.Contains(notes, "User:b") || !strings.Contains(notes, "no whole role in team shop") {
+				t.Errorf("%s with %v: faults = %v, notes = %q; want only a note that User:b keeps it", next, remaining, faults, notes)
+			}
+		}
+	}
+}
+
+func TestNoRunLeavesARoleWhereNoLaterOneFindsIt(t *testing.T) {
+	old := loadText(t, "teams: [{name: shop, applications: [User:b]}]")
+	for next, want := range map[string]int{
+		"teams: [{name: shop, prefixes: [store.]}]":                                   1,
+		"teams: [{name: shop, prefixes: [store., shop.]}]":                            0,
+		"teams: [{name: shop, prefixes: [store.], readers: [User:b]}]":                0,
+		"teams: [{name: shop, prefixes: [store.]}, {name: other, prefixes: [shop.]}]": 0,
+	} {
+		_, faults := newPlan(loadText(t, next), stateOf(old), Policy{})
+		if len(faults) != want || want > 0 && !strings.Contains(faults[0].Error(), "User:b") {
+			t.Errorf("%s: faults = %v, want %d about User:b", next, faults, want)
 		}
 	}
 }
