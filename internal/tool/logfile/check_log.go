@@ -53,9 +53,8 @@ type checker struct {
 	found    map[string]string // the directory of each partition
 	// checkpoints are the entries of checkpoint files, by path and partition.
 	checkpoints map[string]map[string]int64
-	// unreplayed has the result of findUnreplayed for each log directory.
-	unreplayed map[string]map[string]bool
-	repair     *repairer // nil: nothing is written
+	redoFiles   []checkedRedo
+	repair      *repairer // nil: nothing is written
 }
 
 // problem is something wrong with a file.
@@ -74,7 +73,7 @@ func runCheckLog(c *cli.Call) error {
 		return cli.Usage("%s: separate log directories with commas, not spaces", c.Args.Rest[0])
 	}
 
-	k := &checker{c: c, found: map[string]string{}, checkpoints: map[string]map[string]int64{}, unreplayed: map[string]map[string]bool{}}
+	k := &checker{c: c, found: map[string]string{}, checkpoints: map[string]map[string]int64{}}
 	dirs, err := c.Args.Files("log-dirs")
 	if err != nil {
 		return err
@@ -198,6 +197,9 @@ func (k *checker) logDir(dir string, i, of int) (partitions int, err error) {
 		}
 		if k.repair != nil {
 			if err := k.repair.files(dir, target); err != nil {
+				return 0, err
+			}
+			if err := k.dropRedoFlag(dir, target); err != nil {
 				return 0, err
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/redo"
 	"barnabas/internal/sys/vfs"
@@ -50,6 +51,7 @@ func TestACopyIsIncompleteWhileRecordsAreOnlyInTheRedoFile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			out, problems, _ := checked(t, "d", func(dir string) {
 				write(t, nil, dir, "mixed-0", "barnabas-redo.0000000000000001.deleted")
+				write(t, []byte("0\n1\n#redo 0 0\n"), dir, layout.HighWatermarkFile)
 				e := redo.Entry{Partition: wire.TopicPartition{Topic: "mixed"}, Marker: c.marker, Position: c.position}
 				writeRedoFile(t, dir, e, segment[:100])
 			})
@@ -58,8 +60,16 @@ func TestACopyIsIncompleteWhileRecordsAreOnlyInTheRedoFile(t *testing.T) {
 			if problems != c.incomplete || complete == c.incomplete {
 				t.Errorf("problems = %t, complete = %t; want %t and %t:\n%s", problems, complete, c.incomplete, !c.incomplete, out)
 			}
+			if flagged := readHighWatermarks(copyIn(out)).Flags()&checkpoint.UsesRedo != 0; flagged != c.incomplete {
+				t.Errorf("the copy has the flag #redo = %t, want %t", flagged, c.incomplete)
+			}
 		})
 	}
+}
+
+func copyIn(output string) string {
+	_, rest, _ := strings.Cut(output, "the copy in ")
+	return strings.Fields(rest)[0]
 }
 
 func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
@@ -90,7 +100,7 @@ func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
 }
 
 func TestTheRedoFileIsFoundThroughASymbolicLink(t *testing.T) {
-	for _, name := range []string{"into the log directory", "out of the log directory"} {
+	for _, name := range []string{"into the log directory", "out of the log directory", "as the working directory"} {
 		t.Run(name, func(t *testing.T) {
 			actual, link := filepath.Join(t.TempDir(), "mixed-0"), filepath.Join(t.TempDir(), "mixed-0")
 			if err := os.CopyFS(actual, os.DirFS("../../storage/testdata/kafka-3.9.1/mixed-0")); err != nil {
@@ -105,6 +115,11 @@ func TestTheRedoFileIsFoundThroughASymbolicLink(t *testing.T) {
 				logDir = filepath.Dir(link)
 			}
 			writeRedoFile(t, logDir, redo.Entry{Partition: wire.TopicPartition{Topic: "mixed"}, Marker: 1}, []byte("other bytes"))
+
+			if name == "as the working directory" {
+				t.Chdir(link)
+				link = "../mixed-0"
+			}
 
 			var out strings.Builder
 			err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &out, Err: &out}, []string{"--log-dirs", link})
