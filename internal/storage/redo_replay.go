@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,13 +49,12 @@ type segmentName struct {
 
 type scannedSegment struct {
 	path     string
-	found    int64 // the file's size; -1 if it is missing
-	size     int64 // the same after the entries so far
+	size     int64 // after the entries so far; -1 if the file is missing
 	modified time.Time
 }
 
-// scanRedo calls apply for each entry that belongs into its segment. grows is set if the file ends before the entry does.
-func scanRedo(fsys vfs.FS, dir string, apply func(e redo.Entry, data []byte, grows bool) error) (*redoScan, error) {
+// scanRedo calls apply for each entry that belongs into its segment.
+func scanRedo(fsys vfs.FS, dir string, apply func(redo.Entry, []byte) error) (*redoScan, error) {
 	s := &redoScan{
 		fsys: fsys, dir: dir,
 		partitions: map[wire.TopicPartition]*scannedPartition{},
@@ -73,7 +73,7 @@ func scanRedo(fsys vfs.FS, dir string, apply func(e redo.Entry, data []byte, gro
 		if fits, err := s.extend(e, len(data)); !fits {
 			return err
 		}
-		return apply(e, data, e.Position+int64(len(data)) > s.segments[segmentName{e.Partition, e.Base}].found)
+		return apply(e, data)
 	})
 	if s.condition == redo.Damaged {
 		s.doubt = layout.RedoFile + " is corrupt"
@@ -122,17 +122,16 @@ func (s *redoScan) readPartition(tp wire.TopicPartition) (*scannedPartition, err
 }
 
 // extend reports whether an entry leaves no hole in its segment, and notes the size after it.
-func (s *redoScan) extend(e redo.Entry, bytes int) (bool, error) {
+func (s *redoScan) extend(e redo.Entry, length int) (bool, error) {
 	name := segmentName{e.Partition, e.Base}
 	seg := s.segments[name]
 	if seg == nil {
-		seg = &scannedSegment{path: filepath.Join(s.dir, e.Partition.String(), layout.OffsetName(e.Base, layout.LogSuffix)), found: -1}
+		seg = &scannedSegment{path: filepath.Join(s.dir, e.Partition.String(), layout.OffsetName(e.Base, layout.LogSuffix)), size: -1}
 		if info, err := s.fsys.Stat(seg.path); err == nil {
-			seg.found, seg.modified = info.Size(), info.ModTime()
+			seg.size, seg.modified = info.Size(), info.ModTime()
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return false, err
 		}
-		seg.size = seg.found
 		s.segments[name] = seg
 	}
 
@@ -140,14 +139,14 @@ func (s *redoScan) extend(e redo.Entry, bytes int) (bool, error) {
 		s.doubt = fmt.Sprintf("%s has records of %s that follow missing ones", layout.RedoFile, e.Partition)
 		return false, nil
 	}
-	seg.size = max(seg.size, e.Position+int64(bytes))
+	seg.size = max(seg.size, e.Position+int64(length))
 	return true, nil
 }
 
 // judgeRedo distrusts a directory that has lost its page cache, unless replay restores all that its redo
 // file has made durable.
 func (s Survey) judgeRedo(fsys vfs.FS, dir string) {
-	scan, err := scanRedo(fsys, dir, func(redo.Entry, []byte, bool) error { return nil })
+	scan, err := scanRedo(fsys, dir, func(redo.Entry, []byte) error { return nil })
 	switch {
 	case err != nil:
 		s.Distrust(dir, layout.RedoFile+" is unreadable")
@@ -176,7 +175,7 @@ func (d *logDir) replayRedo() error {
 			t.segment.Close()
 		}
 	}()
-	scan, err := scanRedo(d.FS(), d.Path(), func(e redo.Entry, data []byte, grows bool) error {
+	scan, err := scanRedo(d.FS(), d.Path(), func(e redo.Entry, data []byte) error {
 		name := segmentName{e.Partition, e.Base}
 		if targets[name] == nil {
 			t := &replayed{}
@@ -184,11 +183,7 @@ func (d *logDir) replayRedo() error {
 			t.segment = t.files.NewSegment(e.Base, 0)
 			targets[name] = t
 		}
-		// The bytes are there and only lack their fsync, unless the files were copied while the broker ran.
-		if d.sameCache && !grows {
-			return nil
-		}
-		return targets[name].write(data, e.Position)
+		return targets[name].write(data, e.Position, d.sameCache)
 	})
 	if err == nil {
 		err = d.syncReplayed(targets, scan)
@@ -207,12 +202,21 @@ func (d *logDir) replayRedo() error {
 	return nil
 }
 
-func (t *replayed) write(data []byte, position int64) error {
+// write puts an entry into the segment. In the same page cache the bytes are mostly there, and writing them
+// again would need space on a file system that copies on write.
+func (t *replayed) write(data []byte, position int64, sameCache bool) error {
 	ref, err := t.files.OpenSegment(t.segment, os.O_RDWR)
 	if err != nil {
 		return err
 	}
 	defer ref.Release()
+
+	if sameCache {
+		found := make([]byte, len(data))
+		if n, _ := ref.File.ReadAt(found, position); bytes.Equal(found[:n], data) { // what cannot be read is written
+			return nil
+		}
+	}
 	_, err = ref.File.WriteAt(data, position)
 	return err
 }

@@ -126,18 +126,21 @@ func TestWhatReplayCannotRestoreIsReported(t *testing.T) {
 	}
 }
 
-func TestASegmentThatWasCopiedTooEarlyIsCompletedWithoutAReboot(t *testing.T) {
-	b := newRedoBroker(t)
-	segment := "/d/t-0/" + layout.OffsetName(0, ".log")
-	early := readFile(t, b.disk, segment)
-	appendPlain(t, b.l, 1, 0, "third")
+func TestReplayRestoresASegmentWithoutARebootToo(t *testing.T) {
+	for name, change := range map[string]func([]byte) []byte{
+		"a copy that ends early": func(b []byte) []byte { return b[:len(b)/2+1] },
+		"a flipped bit":          func(b []byte) []byte { b[len(b)-3] ^= 1; return b },
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := newRedoBroker(t).disk.CrashClone(vfs.KillProcess, nil)
+			patch(t, disk, "/d/t-0/"+layout.OffsetName(0, ".log"), change)
 
-	disk := b.disk.CrashClone(vfs.KillProcess, nil)
-	must(t, vfs.WriteFile(disk, segment, early, 0o644))
-	m := open(t, fsyncing(t, allTopics, disk, newClock()))
-	defer m.Close()
-	if l, _ := m.Log(tp0); !m.dirs[0].sameCache || l.EndOffset() != 3 {
-		t.Errorf("the same page cache = %t, end = %d; want true and 3", m.dirs[0].sameCache, l.EndOffset())
+			m := open(t, fsyncing(t, allTopics, disk, newClock()))
+			defer m.Close()
+			if l, _ := m.Log(tp0); !m.dirs[0].sameCache || l.EndOffset() != 2 {
+				t.Errorf("the same page cache = %t, end = %d; want true and 2", m.dirs[0].sameCache, l.EndOffset())
+			}
+		})
 	}
 }
 
