@@ -36,6 +36,51 @@ func crashAt(t *testing.T, m *Manager, l *Log, mem *vfs.Mem, c *clock, how vfs.C
 	return m, l, clone
 }
 
+// If compaction leaves a group's first segment as it is, loading takes it for the replacement, and removes the others.
+func TestAKillDuringCompactionAndThenAPowerLossLeaveNoDamage(t *testing.T) {
+	mem, c := vfs.NewMem(), newClock()
+	m := open(t, options(t, mem, c))
+	l := create(t, m, topicConfig(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01"))
+	for _, key := range []string{"kept", "x"} {
+		keyed(t, l, record.BatchOptions{}, 1, key, "1")
+		roll(t, l)
+	}
+	// The large value keeps its segment out of the group.
+	keyed(t, l, record.BatchOptions{}, 1, "x", strings.Repeat("2", 2000))
+	roll(t, l)
+	l.SetConfig(topicConfig(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01", "segment.bytes", "2000"))
+	l.SetHighWatermark(l.EndOffset())
+	must(t, l.Flush())
+
+	var killed []*vfs.Mem
+	replaceFS(t, l.dir(), vfs.NewFaulty(mem, func(op vfs.Op, _ string, _ int) error {
+		if op == vfs.OpSyncDir {
+			killed = append(killed, mem.CrashClone(vfs.KillProcess, nil))
+		}
+		return nil
+	}))
+	cleanAll(t, m)
+	must(t, m.Close())
+
+	rng := seed(t)
+	for _, disk := range killed {
+		var lost []*vfs.Mem
+		m := open(t, options(t, vfs.NewFaulty(disk, func(op vfs.Op, _ string, _ int) error {
+			for i := 0; op == vfs.OpSyncDir && i < 20; i++ {
+				lost = append(lost, disk.CrashClone(vfs.ReorderRenames, rng))
+			}
+			return nil
+		}), c))
+		must(t, m.Close())
+
+		for _, disk := range lost {
+			m := open(t, options(t, disk, c))
+			l, _ := m.Log(tp0)
+			holds(t, m, l, "kept")
+		}
+	}
+}
+
 // more appends a segment, after every producer has expired.
 func more(t *testing.T, m *Manager, l *Log, c *clock) {
 	t.Helper()

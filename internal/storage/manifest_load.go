@@ -45,7 +45,7 @@ func (ld *loader) applyPlan(a *segment.Assessment) (segs []*segment.Segment, err
 		case manifest.Quarantine:
 			err = ld.quarantineSegment(l.files().Entries, s, true, errors.New(step.Reason))
 		case manifest.Remove:
-			err = l.files().RemoveSegment(s.Base)
+			err = l.removeUnneeded(s.Base)
 		case manifest.Lose:
 			l.files().AssumeChanged() // the file must not return once its offsets are used again
 		}
@@ -71,6 +71,15 @@ func (ld *loader) applyPlan(a *segment.Assessment) (segs []*segment.Segment, err
 		return []*segment.Segment{s}, err
 	}
 	return []*segment.Segment{l.emptySegment(0, now)}, d.Err()
+}
+
+// removeUnneeded removes a segment on the word of the manifest. A killed process may not have synced that
+// one's name, and an earlier manifest would take the removal for damage.
+func (l *Log) removeUnneeded(base int64) error {
+	if err := l.files().TrySync(); err != nil {
+		return err
+	}
+	return l.files().RemoveSegment(base)
 }
 
 // adoptListing notes what the manifest on disk lists.
