@@ -3,11 +3,13 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"barnabas/test/support/bank"
@@ -61,7 +63,14 @@ func (d *disaster) stallOneLeader() {
 			break
 		}
 	}
-	d.Await("status", "older than backup.max.lag.ms")
+	d.Eventually(func() error {
+		status := d.Command("status")
+		status.Path = cmp.Or(d.Nodes[0].Binary, status.Path) // ours reads no warnings of old releases
+		if output, _ := status.CombinedOutput(); !strings.Contains(string(output), "older than backup.max.lag.ms") {
+			return fmt.Errorf("status does not report the backup's lag:\n%s", output)
+		}
+		return nil
+	})
 	fixture.Check(d.t, d.run.Await(10))
 }
 
