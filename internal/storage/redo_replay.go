@@ -155,6 +155,27 @@ func (s Survey) judgeRedo(fsys vfs.FS, dir string) {
 	}
 }
 
+// PreviewReplay calls visit for each entry that the next start would write to its segment, and changes nothing.
+// It returns why acknowledged records may be missing after that, or "". visit must not keep data.
+func PreviewReplay(fsys vfs.FS, dir string, visit func(e redo.Entry, data []byte) error) (doubt string, err error) {
+	highWatermarks := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, layout.HighWatermarkFile))
+	_, _ = highWatermarks.Read() // an unreadable one leaves the redo file in force
+	if redoIsStale(&highWatermarks) {
+		return "", nil
+	}
+
+	scan, err := scanRedo(fsys, dir, visit)
+	if highWatermarks.Flags()&checkpoint.UsesRedo == 0 {
+		return "", err
+	}
+	return scan.doubt, err
+}
+
+// redoIsStale reports whether another program has run since a redo file was used, or nothing was written to it.
+func redoIsStale(highWatermarks *checkpoint.OffsetFile) bool {
+	return highWatermarks.WasRead() && highWatermarks.Flags()&checkpoint.UsesRedo == 0
+}
+
 // replayed is a segment that has entries.
 type replayed struct {
 	files   partdir.Dir
@@ -163,9 +184,7 @@ type replayed struct {
 
 // replayRedo makes the entries of the previous run durable in their segments. The checkpoints were read.
 func (d *logDir) replayRedo() error {
-	// Without the flag the file is stale, since another program has run, or nothing was written to it.
-	flagged := d.highWatermarks.Flags()&checkpoint.UsesRedo != 0
-	if !flagged && d.highWatermarks.WasRead() {
+	if redoIsStale(&d.highWatermarks) {
 		return nil
 	}
 
@@ -193,6 +212,7 @@ func (d *logDir) replayRedo() error {
 	}
 
 	d.redo.torn = scan.condition == redo.Torn && !d.sameCache
+	flagged := d.highWatermarks.Flags()&checkpoint.UsesRedo != 0
 	if flagged && scan.doubt != "" && !d.sameCache {
 		d.log.Warn("the redo file cannot restore all records", "dir", d.Path(), "reason", scan.doubt)
 	}

@@ -49,7 +49,7 @@ type checker struct {
 	read     int64 // bytes of segments, including invalid ones
 	said     int64 // the value of read at the last progress line
 	bar      *cli.Progress
-	unread   bool              // some file could not be read, or awaits a replay
+	unread   bool              // some file could not be read, or a redo file is lost
 	found    map[string]string // the directory of each partition
 	// checkpoints are the entries of checkpoint files, by path and partition.
 	checkpoints map[string]map[string]int64
@@ -286,6 +286,7 @@ func (k *checker) partition(dir, target string) error {
 		return nil
 	}
 
+	pending := k.pendingIn(dir)
 	next, gaps := int64(-1), 0
 	named := map[int64]bool{} // in the copy
 	for i, s := range segments {
@@ -324,7 +325,7 @@ func (k *checker) partition(dir, target string) error {
 			return err
 		}
 		before := k.batches
-		at, err := k.segment(s.name, max(base, next), s.base, until, out)
+		at, err := k.segment(s.name, pending[filepath.Base(s.name)], max(base, next), s.base, until, out)
 		if err = errors.Join(err, out.close()); err != nil {
 			return err
 		}
@@ -339,7 +340,6 @@ func (k *checker) partition(dir, target string) error {
 		next = max(at, base)
 	}
 
-	k.awaitsReplay(dir)
 	k.ofPartition(dir)
 	k.plan(dir)
 	k.quarantine(dir)
@@ -352,18 +352,20 @@ const maxBatchBytes = 256 << 20
 // segment scans the batches from offset next, which must be below until, and returns
 // the offset after the last one. After corrupt bytes it continues with the next valid
 // batch. It returns an error only if the copy fails or is interrupted.
-func (k *checker) segment(name string, next, base, until int64, out *segmentCopy) (int64, error) {
-	f, err := os.Open(name)
+func (k *checker) segment(name string, pending []pendingWrite, next, base, until int64, out *segmentCopy) (int64, error) {
+	file, err := os.Open(name)
 	if err != nil {
 		k.unreadable(name, err)
 		return next, nil
 	}
-	defer f.Close()
-	info, err := f.Stat()
+	defer file.Close()
+	info, err := file.Stat()
 	if err != nil {
 		k.unreadable(name, err)
 		return next, nil
 	}
+	f := replayedFile{file, pending}
+	end := f.size(info.Size())
 
 	index := k.index(strings.TrimSuffix(strings.TrimSuffix(name, ".swap"), ".log")+".index", base)
 	if strings.HasSuffix(name, ".swap") {
@@ -372,7 +374,7 @@ func (k *checker) segment(name string, next, base, until int64, out *segmentCopy
 
 	var b record.Batch
 	head := make([]byte, record.BatchHeaderSize)
-	for pos := int64(0); pos < info.Size(); {
+	for pos := int64(0); pos < end; {
 		if err := k.c.Context.Err(); err != nil {
 			return 0, err
 		}
@@ -383,7 +385,7 @@ func (k *checker) segment(name string, next, base, until int64, out *segmentCopy
 			return next, nil
 		}
 		size, err := record.EntrySize(head[:n])
-		good := err == nil && size > 0 && size <= maxBatchBytes && pos+int64(size) <= info.Size()
+		good := err == nil && size > 0 && size <= maxBatchBytes && pos+int64(size) <= end
 		if good {
 			b = slices.Grow(b[:0], size)[:size]
 			if _, err := f.ReadAt(b, pos); err != nil {
@@ -412,7 +414,7 @@ func (k *checker) segment(name string, next, base, until int64, out *segmentCopy
 			continue
 		}
 
-		to, err := nextBatch(f, pos, info.Size(), next, maxBatchBytes)
+		to, err := nextBatch(f, pos, end, next, maxBatchBytes)
 		if err != nil {
 			k.unreadable(name, err)
 			return next, nil

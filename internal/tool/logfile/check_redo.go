@@ -2,43 +2,57 @@ package logfile
 
 import (
 	"bytes"
-	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"sort"
 
+	"barnabas/internal/storage"
 	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/redo"
 	"barnabas/internal/sys/vfs"
 )
 
-// After a power loss, acknowledged records may be only in the redo file until a broker starts. The
-// segments can look intact meanwhile, and a copy of them must not pass for complete.
+// After a power loss, acknowledged records may be only in the redo file until a broker starts. So segments
+// are checked and copied as they will be after the replay.
 
 // checkedRedo is what a log directory's redo file has that its segments lack.
 type checkedRedo struct {
-	logDir     fs.FileInfo
-	unreplayed map[redo.MarkerID]bool // the markers of the partitions that a replay would change
-	lost       bool                   // the file is needed, but cannot restore all its records
+	logDir  fs.FileInfo
+	pending map[redo.MarkerID]pendingWrites
+	lost    bool // the file is needed, but cannot restore all its records
 }
 
-// awaitsReplay reports a partition whose segments lack bytes that its log directory's redo file has.
-func (k *checker) awaitsReplay(dir string) {
+// pendingWrites are those of one partition, by the name of the segment's file. Each list ascends, without overlaps.
+type pendingWrites map[string][]pendingWrite
+
+type pendingWrite struct {
+	position int64
+	data     []byte
+}
+
+func (w pendingWrite) end() int64 { return w.position + int64(len(w.data)) }
+
+// pendingIn returns what a replay would change in a partition's directory, and reports that.
+func (k *checker) pendingIn(dir string) pendingWrites {
 	// dir has been listed. A symbolic link may lead out of its log directory, or into it.
 	full, _ := filepath.Abs(dir)
 	resolved, _ := filepath.EvalSymlinks(dir)
 
 	markers := markersIn(dir)
 	for _, path := range []string{dir, resolved, full} {
-		unreplayed := k.redoOf(filepath.Join(path, "..")).unreplayed
-		if slices.ContainsFunc(markers, func(id redo.MarkerID) bool { return unreplayed[id] }) {
-			k.unread = true
-			k.bad(dir, "it lacks records that are only in %s; start the broker once, which replays that file", layout.RedoFile)
-			return
+		pending := k.redoOf(filepath.Join(path, "..")).pending
+		for _, id := range markers {
+			if pending[id] != nil {
+				k.bad(dir, "some of its records are only in %s until the broker starts%s", layout.RedoFile, k.repair.says("; the copy has them"))
+				return pending[id]
+			}
 		}
 	}
+	return nil
 }
 
 // redoOf reads a log directory's redo file once, and reports one that is lost.
@@ -51,24 +65,80 @@ func (k *checker) redoOf(logDir string) checkedRedo {
 		return k.redoFiles[i]
 	}
 
-	file := filepath.Join(logDir, layout.RedoFile)
-	unreplayed, condition, err := findUnreplayed(logDir)
-	checked := checkedRedo{logDir: info, unreplayed: unreplayed}
+	checked := checkedRedo{logDir: info, pending: map[redo.MarkerID]pendingWrites{}}
+	doubt, err := storage.PreviewReplay(vfs.OS, logDir, func(e redo.Entry, data []byte) error {
+		name := layout.OffsetName(e.Base, layout.LogSuffix)
+		if !hasBytes(filepath.Join(logDir, e.Partition.String(), name), e.Position, data) {
+			checked.add(e.Marker, name, pendingWrite{e.Position, data})
+		}
+		return nil
+	})
 	switch {
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		checked.lost = true
-		k.unreadable(file, err)
-	case condition == redo.Damaged && readHighWatermarks(logDir).Flags()&checkpoint.UsesRedo != 0:
-		checked.lost, k.unread = true, true
-		k.bad(file, "it is missing or corrupt; after a power loss, the segments may lack acknowledged records")
+	case err != nil:
+		k.unreadable(filepath.Join(logDir, layout.RedoFile), err)
+	case doubt != "":
+		k.unread = true
+		k.bad(logDir, "%s; after a power loss, the segments may lack acknowledged records", doubt)
 	}
+
+	checked.lost = err != nil || doubt != ""
 	k.redoFiles = append(k.redoFiles, checked)
 	return checked
 }
 
-// dropRedoFlag tells a broker that the copy of a log directory needs no redo file, if its segments lack nothing.
+// add copies a write. Under one marker a segment only grows, so bytes that come again are the same.
+func (c checkedRedo) add(marker redo.MarkerID, segment string, w pendingWrite) {
+	if c.pending[marker] == nil {
+		c.pending[marker] = pendingWrites{}
+	}
+	writes := c.pending[marker][segment]
+
+	repeated := int64(0)
+	if len(writes) > 0 {
+		repeated = max(writes[len(writes)-1].end()-w.position, 0)
+	}
+	if repeated < int64(len(w.data)) {
+		c.pending[marker][segment] = append(writes, pendingWrite{w.position + repeated, bytes.Clone(w.data[repeated:])})
+	}
+}
+
+// replayedFile is a segment's file with its pending writes.
+type replayedFile struct {
+	file   io.ReaderAt
+	writes []pendingWrite
+}
+
+func (f replayedFile) size(ofFile int64) int64 {
+	if len(f.writes) == 0 {
+		return ofFile
+	}
+	return max(ofFile, f.writes[len(f.writes)-1].end())
+}
+
+// ReadAt implements io.ReaderAt. A replay leaves no hole, so the writes continue where the file ends.
+func (f replayedFile) ReadAt(b []byte, position int64) (int, error) {
+	n, err := f.file.ReadAt(b, position)
+	if err != nil && err != io.EOF {
+		return n, err
+	}
+
+	first := sort.Search(len(f.writes), func(i int) bool { return f.writes[i].end() > position })
+	for _, w := range f.writes[first:] {
+		at := max(w.position-position, 0)
+		if at >= int64(len(b)) {
+			break
+		}
+		n = max(n, int(at)+copy(b[at:], w.data[max(position-w.position, 0):]))
+	}
+	if n < len(b) {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+// dropRedoFlag tells a broker that the copy of a log directory needs no redo file, unless that was lost.
 func (k *checker) dropRedoFlag(logDir, copied string) error {
-	if checked := k.redoOf(logDir); checked.lost || len(checked.unreplayed) > 0 {
+	if k.redoOf(logDir).lost {
 		return nil
 	}
 	highWatermarks := readHighWatermarks(copied)
@@ -79,28 +149,6 @@ func readHighWatermarks(logDir string) *checkpoint.OffsetFile {
 	file := checkpoint.NewOffsetFile(vfs.OS, filepath.Join(logDir, layout.HighWatermarkFile))
 	_, _ = file.Read() // the other checks report errors
 	return &file
-}
-
-// findUnreplayed returns the markers of the partition directories that a replay would change.
-func findUnreplayed(logDir string) (map[redo.MarkerID]bool, redo.Condition, error) {
-	unreplayed := map[redo.MarkerID]bool{}
-	markers := map[string][]redo.MarkerID{}
-	condition, err := redo.Read(vfs.OS, filepath.Join(logDir, layout.RedoFile), func(e redo.Entry, data []byte) error {
-		if unreplayed[e.Marker] || !layout.ValidDirName(e.Partition) {
-			return nil
-		}
-
-		dir := filepath.Join(logDir, e.Partition.String())
-		if _, listed := markers[dir]; !listed {
-			markers[dir] = markersIn(dir)
-		}
-		segment := filepath.Join(dir, layout.OffsetName(e.Base, layout.LogSuffix))
-		if slices.Contains(markers[dir], e.Marker) && !hasBytes(segment, e.Position, data) {
-			unreplayed[e.Marker] = true
-		}
-		return nil
-	})
-	return unreplayed, condition, err
 }
 
 func markersIn(dir string) (markers []redo.MarkerID) {

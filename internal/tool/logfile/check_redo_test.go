@@ -3,6 +3,7 @@ package logfile
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,8 +15,10 @@ import (
 	"barnabas/internal/tool/cli"
 )
 
-// writeRedoFile gives a log directory a redo file with one entry.
-func writeRedoFile(t *testing.T, dir string, e redo.Entry, data []byte) {
+const markerFile = "barnabas-redo.0000000000000001.deleted"
+
+// writeRedoFile gives a log directory a redo file with the parts of mixed-0's first segment between the positions.
+func writeRedoFile(t *testing.T, dir string, marker redo.MarkerID, segment []byte, positions ...int) {
 	t.Helper()
 	ring, err := redo.Create(vfs.OS, filepath.Join(dir, layout.RedoFile), redo.MinSize, nil)
 	if err != nil {
@@ -23,45 +26,54 @@ func writeRedoFile(t *testing.T, dir string, e redo.Entry, data []byte) {
 	}
 	defer ring.Close()
 
-	entries := e.Append(nil, len(data))
-	copy(entries[len(entries)-len(data):], data)
-	if err := ring.Write(entries); err != nil {
-		t.Fatal(err)
+	for i, from := range positions[:len(positions)-1] {
+		data := segment[from:positions[i+1]]
+		e := redo.Entry{Partition: wire.TopicPartition{Topic: "mixed"}, Marker: marker, Position: int64(from)}
+		entries := e.Append(nil, len(data))
+		copy(entries[len(entries)-len(data):], data)
+		if err := ring.Write(entries); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
-func TestACopyIsIncompleteWhileRecordsAreOnlyInTheRedoFile(t *testing.T) {
+func TestACopyHasTheRecordsOfTheRedoFile(t *testing.T) {
 	const marker, replacedMarker = 1, 3
 	segment, err := os.ReadFile("../../storage/testdata/kafka-3.9.1/mixed-0/" + zero + ".log")
 	if err != nil {
 		t.Fatal(err)
 	}
-	end := int64(len(segment))
+	_, _, all := checked(t, "d", func(string) {})
+	end := len(segment)
+	holed := slices.Concat(segment[:200], make([]byte, 300), segment[500:])
 
 	for name, c := range map[string]struct {
-		marker     redo.MarkerID
-		position   int64
-		incomplete bool
+		marker            redo.MarkerID
+		found             []byte
+		problems, isWhole bool
 	}{
-		"the segment ends before the entry": {marker, end, true},
-		"the segment has other bytes there": {marker, 1, true},
-		"the segment has the entry's bytes": {marker, 0, false},
-		"the entry no longer counts":        {replacedMarker, end, false},
+		"the segment has the bytes":     {marker, segment, false, true},
+		"the segment ends early":        {marker, segment[:150], true, true},
+		"the segment has a hole":        {marker, holed, true, true},
+		"the entries no longer count":   {replacedMarker, segment, false, true},
+		"the entries follow lost bytes": {marker, segment[:50], true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			out, problems, _ := checked(t, "d", func(dir string) {
-				write(t, nil, dir, "mixed-0", "barnabas-redo.0000000000000001.deleted")
+			out, problems, batches := checked(t, "d", func(dir string) {
+				write(t, nil, dir, "mixed-0", markerFile)
+				write(t, c.found, dir, "mixed-0", zero+".log")
 				write(t, []byte("0\n1\n#redo 0 0\n"), dir, layout.HighWatermarkFile)
-				e := redo.Entry{Partition: wire.TopicPartition{Topic: "mixed"}, Marker: c.marker, Position: c.position}
-				writeRedoFile(t, dir, e, segment[:100])
+				writeRedoFile(t, dir, c.marker, segment, 100, 130, 333, 700, end)
 			})
 
-			complete := strings.Contains(out, "has every whole batch")
-			if problems != c.incomplete || complete == c.incomplete {
-				t.Errorf("problems = %t, complete = %t; want %t and %t:\n%s", problems, complete, c.incomplete, !c.incomplete, out)
+			saysWhole := strings.Contains(out, "has every whole batch")
+			isWhole := slices.EqualFunc(batches, all, slices.Equal)
+			if problems != c.problems || saysWhole != c.isWhole || isWhole != c.isWhole {
+				t.Errorf("problems = %t, the copy is whole = %t, and said to be = %t; want %t and %t:\n%s",
+					problems, isWhole, saysWhole, c.problems, c.isWhole, out)
 			}
-			if flagged := readHighWatermarks(copyIn(out)).Flags()&checkpoint.UsesRedo != 0; flagged != c.incomplete {
-				t.Errorf("the copy has the flag #redo = %t, want %t", flagged, c.incomplete)
+			if flagged := readHighWatermarks(copyIn(out)).Flags()&checkpoint.UsesRedo != 0; flagged == c.isWhole {
+				t.Errorf("the copy has the flag #redo = %t, want %t", flagged, !c.isWhole)
 			}
 		})
 	}
@@ -109,12 +121,12 @@ func TestTheRedoFileIsFoundThroughASymbolicLink(t *testing.T) {
 			if err := os.Symlink(actual, link); err != nil {
 				t.Fatal(err)
 			}
-			write(t, nil, actual, "barnabas-redo.0000000000000001.deleted")
+			write(t, nil, actual, markerFile)
 			logDir := filepath.Dir(actual)
 			if name == "out of the log directory" {
 				logDir = filepath.Dir(link)
 			}
-			writeRedoFile(t, logDir, redo.Entry{Partition: wire.TopicPartition{Topic: "mixed"}, Marker: 1}, []byte("other bytes"))
+			writeRedoFile(t, logDir, 1, []byte("other bytes"), 0, 11)
 
 			if name == "as the working directory" {
 				t.Chdir(link)
