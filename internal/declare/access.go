@@ -35,7 +35,8 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 		}
 	}
 
-	if len(s.ACLs)+len(s.Users) > 0 || (policy.Prune && len(s.Teams) > 0) {
+	seeksRoles := len(s.Teams) > 0 && (policy.Prune || dropsPrefix(s.Teams, current.defaults))
+	if len(s.ACLs)+len(s.Users) > 0 || seeksRoles {
 		current.acls, err = c.acls(ctx)
 		if errors.Is(err, kerr.SecurityDisabled) && len(s.ACLs) > 0 {
 			return &spec.Error{At: s.ACLs[0].At, Err: ErrNoAuthorizer}

@@ -78,30 +78,27 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team
 	if p.policy.CreateOnly {
 		return
 	}
-	// A later run no longer knows the prefixes that this one drops.
-	foundLater := p.formerMembers(teams)
-	teams = p.withFormerPrefixes(teams)
-	ofRoles := p.formerMembers(teams)
-	rejected := map[string]bool{}
+	ofRoles, withFormer := p.formerMembers(teams), p.withFormerPrefixes(teams)
+	stranded := p.formerMembers(withFormer)
+	maps.DeleteFunc(stranded, func(b spec.Binding, _ spec.Position) bool {
+		_, isFoundLater := ofRoles[b]
+		return isFoundLater || declared[b]
+	})
+	p.rejectStranded(stranded, named)
+
 	for _, binding := range sortedBindings(p.state.acls) {
 		at, isCovered := named[binding.Principal]
-		isFoundLater := isCovered
 		if !isCovered {
 			at, isCovered = ofRoles[binding]
-			_, isFoundLater = foundLater[binding]
 		}
 		switch {
 		case !isCovered:
-			p.notePartOfARole(teams, binding)
+			p.notePartOfARole(withFormer, binding)
 		case declared[binding]:
 		case p.policy.Prune:
 			p.Steps = append(p.Steps, Step{Action: RemoveACL, Detail: binding.String(), at: at, binding: binding})
-		case isFoundLater:
+		default:
 			p.notef("there is also the ACL \"%s\", which --prune removes", binding)
-		case !rejected[binding.Principal]:
-			rejected[binding.Principal] = true
-			p.faults.Addf(at, "%s is no member, but has a role on a prefix that this team gives up, where no later run would find it; "+
-				"add --prune, or keep the prefix", binding.Principal)
 		}
 	}
 }

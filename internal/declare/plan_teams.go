@@ -143,6 +143,36 @@ func (p *planner) formerMembers(teams []spec.Team) map[spec.Binding]spec.Positio
 	return found
 }
 
+// rejectStranded is for the ACLs of roles on prefixes that teams give up. Teams change first, and after that a
+// run finds those only if the files name their principal.
+func (p *planner) rejectStranded(stranded map[spec.Binding]spec.Position, named map[string]spec.Position) {
+	holders := map[string]spec.Position{}
+	for b, at := range stranded {
+		holders[b.Principal] = at
+	}
+
+	const format = "%s has a role on a prefix that this team gives up; %s"
+	for _, principal := range slices.Sorted(maps.Keys(holders)) {
+		if _, isNamed := named[principal]; !isNamed {
+			p.faults.Addf(holders[principal], format, principal, "first remove that member with --prune, in a run that keeps the prefix")
+		} else if !p.policy.Prune {
+			p.faults.Addf(holders[principal], format, principal, "add --prune")
+		}
+	}
+}
+
+// dropsPrefix reports whether a team has a prefix among the cluster's defaults that the files do not give it.
+func dropsPrefix(teams []spec.Team, defaults map[string]string) bool {
+	stored, _ := splitTeamKeys(defaults)
+	for _, old := range teamsOf(stored).Teams() {
+		i := slices.IndexFunc(teams, func(team spec.Team) bool { return team.Name == old.Name })
+		if i >= 0 && slices.ContainsFunc(old.Prefixes, func(prefix string) bool { return !slices.Contains(teams[i].Prefixes, prefix) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // notePartOfARole names an ACL that pruning leaves, if it may be what remains of a former member's role.
 func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
 	isOnPrefix := func(prefix string) bool {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,6 +42,28 @@ func stateOf(s *spec.Spec) *state {
 	return current
 }
 
+// prune gives a cluster the teams and ACLs of a plan, unless that has faults.
+func prune(s *spec.Spec, current *state) spec.Errors {
+	plan, faults := newPlan(s, current, Policy{Prune: true})
+	if len(faults) > 0 {
+		return faults
+	}
+	for _, step := range plan.Steps {
+		switch step.Action {
+		case AddACL:
+			current.acls[step.binding] = true
+		case RemoveACL:
+			delete(current.acls, step.binding)
+		case SetTeams:
+			maps.Copy(current.defaults, step.set.Values())
+			for _, key := range step.unset {
+				delete(current.defaults, key)
+			}
+		}
+	}
+	return nil
+}
+
 func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))
 	const outsider = "acls: [{principal: User:outsider, resource: {type: topic, name: shop., patternType: prefixed}, operations: [read, describeConfigs]}]\n"
@@ -48,19 +72,10 @@ func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
 		old, next := randomTeam(random, "shop"), randomTeam(random, "shop")
 		current, want := stateOf(loadText(t, old+others)), stateOf(loadText(t, next+others))
 
-		plan, faults := newPlan(loadText(t, next), current, Policy{Prune: true})
-		for _, step := range plan.Steps {
-			switch step.Action {
-			case AddACL:
-				current.acls[step.binding] = true
-			case RemoveACL:
-				delete(current.acls, step.binding)
-			case SetTeams:
-				maps.Copy(current.defaults, step.set.Values())
-				for _, key := range step.unset {
-					delete(current.defaults, key)
-				}
-			}
+		faults := prune(loadText(t, next), current)
+		if len(faults) > 0 && strings.Contains(faults[0].Error(), "in a run that keeps the prefix") {
+			keeping := regexp.MustCompile(`prefixes: \[.*?\]`).ReplaceAllString(next, "prefixes: [shop., shop-a., shop-b.]")
+			faults = slices.Concat(prune(loadText(t, keeping), current), prune(loadText(t, next), current))
 		}
 		if len(faults) > 0 || !maps.Equal(current.acls, want.acls) || !maps.Equal(current.defaults, want.defaults) {
 			t.Fatalf("from %sto %sfaults = %v, defaults = %v, ACLs = %v; want no fault, %v and %v",
@@ -86,15 +101,25 @@ func TestPruningNamesWhatRemainsOfAFormerMembersRole(t *testing.T) {
 
 func TestNoRunLeavesARoleWhereNoLaterOneFindsIt(t *testing.T) {
 	old := loadText(t, "teams: [{name: shop, applications: [User:b]}]")
-	for next, want := range map[string]int{
-		"teams: [{name: shop, prefixes: [store.]}]":                                   1,
-		"teams: [{name: shop, prefixes: [store., shop.]}]":                            0,
-		"teams: [{name: shop, prefixes: [store.], readers: [User:b]}]":                0,
-		"teams: [{name: shop, prefixes: [store.]}, {name: other, prefixes: [shop.]}]": 0,
+	for _, c := range []struct {
+		next  string
+		prune bool
+		want  []string
+	}{
+		{"teams: [{name: shop, prefixes: [store.]}]", false, []string{"User:b has a role"}},
+		{"teams: [{name: shop, prefixes: [store.]}]", true, []string{"in a run that keeps the prefix"}},
+		{"teams: [{name: shop, prefixes: [store.], readers: [User:b]}]", false, []string{"add --prune"}},
+		{"teams: [{name: shop, prefixes: [store.], readers: [User:b]}]", true, nil},
+		{"teams: [{name: shop, prefixes: [store., shop.]}]", false, nil},
+		{"teams: [{name: shop, prefixes: [store.]}, {name: other, prefixes: [shop.]}]", false, nil},
 	} {
-		_, faults := newPlan(loadText(t, next), stateOf(old), Policy{})
-		if len(faults) != want || want > 0 && !strings.Contains(faults[0].Error(), "User:b") {
-			t.Errorf("%s: faults = %v, want %d about User:b", next, faults, want)
+		_, faults := newPlan(loadText(t, c.next), stateOf(old), Policy{Prune: c.prune})
+		var got []string
+		for _, fault := range faults {
+			got = append(got, fault.Error())
+		}
+		if !linesMatch(got, c.want) {
+			t.Errorf("%s, pruning: %t: faults = %q, want %q", c.next, c.prune, got, c.want)
 		}
 	}
 }

@@ -204,6 +204,8 @@ topics: [{name: shop.fine, partitions: 1}, {name: shop.wide, partitions: 2}]`), 
 	fixture.Lacks(t, c.Run("topics list"), "shop.fine")
 
 	c.Run("acls add --allow-principal User:outsider --operation Read --topic shop. --resource-pattern-type prefixed")
+	c.Fails("apply "+file(t, "teams: [{name: shop}]"), "User:b has a role on a prefix", "Nothing was changed.")
+	c.Run("apply --prune " + file(t, "teams: [{name: shop, prefixes: [shop., old.], applications: [User:a]}]"))
 	c.Succeeds("apply --prune "+file(t, "teams: [{name: shop, applications: [User:a]}]"), "no file declares: shop.orders")
 	exported := c.Run("export")
 	fixture.Contains(t, exported, "User:a", "User:outsider", "max.total.partitions: 0")
