@@ -136,9 +136,9 @@ var (
 	logBytes = regexp.MustCompile(`(?i)log_?size|log_log|bytes_?in`)
 )
 
-// topicIDBytes is what the workload's two commits take beyond Kafka's, because ours store their topic's
-// id: 19 bytes each, and one more for the record's length.
-const topicIDBytes = 2 * (19 + 1)
+// extraCommitBytes is what the workload's two commits take beyond Kafka's. Each of ours has 19 bytes for its
+// topic's id, 4 for the count of known partitions, and one more for the record's length.
+const extraCommitBytes = 2 * (19 + 4 + 1)
 
 // differences lists the kafka_* series that only one side has, or with another value.
 func differences(t *testing.T, kafka, ours page, hasFollower bool) (text string) {
@@ -159,7 +159,7 @@ func differences(t *testing.T, kafka, ours page, hasFollower bool) (text string)
 			text += fmt.Sprintf("\nonly Kafka: %s %v", series, kafka[series])
 		case incomparable.MatchString(series):
 		case hasFollower && strings.Contains(strings.ToLower(series), "numincremental"): // a follower that retries abandons sessions
-		case !hasFollower && logBytes.MatchString(series) && value == kafka[series]+topicIDBytes:
+		case !hasFollower && logBytes.MatchString(series) && value == kafka[series]+extraCommitBytes:
 		case value != kafka[series]:
 			text += fmt.Sprintf("\n%s is %v, on Kafka %v", series, value, kafka[series])
 		default:
