@@ -35,6 +35,8 @@ type redoScan struct {
 	doubt     string // why acknowledged records may be missing after the replay, or ""
 }
 
+const redoMissing = layout.RedoFile + " is missing"
+
 type scannedPartition struct {
 	markers []redo.MarkerID
 	topicID wire.UUID
@@ -62,7 +64,7 @@ func scanRedo(fsys vfs.FS, dir string, apply func(redo.Entry, []byte) error) (*r
 	}
 	exists, err := vfs.Exists(fsys, redoPath(dir))
 	if !exists {
-		s.doubt = layout.RedoFile + " is missing"
+		s.doubt = redoMissing
 		return s, err
 	}
 
@@ -165,7 +167,7 @@ func PreviewReplay(fsys vfs.FS, dir string, visit func(e redo.Entry, data []byte
 	}
 
 	scan, err := scanRedo(fsys, dir, visit)
-	if highWatermarks.Flags()&checkpoint.UsesRedo == 0 {
+	if scan.doubt == redoMissing && !highWatermarks.WasRead() { // nothing says that there was one
 		return "", err
 	}
 	return scan.doubt, err

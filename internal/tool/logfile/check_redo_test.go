@@ -92,6 +92,8 @@ func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
 	}{
 		"no file":                   {"0\n1\n#redo 0 0\n", nil, true},
 		"a truncated file":          {"0\n1\n#redo 0 0\n", []byte("x"), true},
+		"no checkpoint to ask":      {"", []byte("x"), true},
+		"neither file":              {"", nil, false},
 		"a stale truncated file":    {"0\n0\n", []byte("x"), false},
 		"no file after a clean end": {"0\n0\n", nil, false},
 	} {
