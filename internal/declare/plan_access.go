@@ -91,7 +91,9 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team
 		if !isCovered {
 			at, isCovered = ofRoles[binding]
 		}
+		_, isStranded := stranded[binding]
 		switch {
+		case !isCovered && isStranded: // rejected above
 		case !isCovered:
 			p.notePartOfARole(withFormer, binding)
 		case declared[binding]:

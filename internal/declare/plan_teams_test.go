@@ -113,13 +113,13 @@ func TestNoRunLeavesARoleWhereNoLaterOneFindsIt(t *testing.T) {
 		{"teams: [{name: shop, prefixes: [store., shop.]}]", false, nil},
 		{"teams: [{name: shop, prefixes: [store.]}, {name: other, prefixes: [shop.]}]", false, nil},
 	} {
-		_, faults := newPlan(loadText(t, c.next), stateOf(old), Policy{Prune: c.prune})
+		plan, faults := newPlan(loadText(t, c.next), stateOf(old), Policy{Prune: c.prune})
 		var got []string
 		for _, fault := range faults {
 			got = append(got, fault.Error())
 		}
-		if !linesMatch(got, c.want) {
-			t.Errorf("%s, pruning: %t: faults = %q, want %q", c.next, c.prune, got, c.want)
+		if !linesMatch(got, c.want) || strings.Contains(strings.Join(plan.Notes, "\n"), "no whole role") {
+			t.Errorf("%s, pruning: %t: faults = %q, notes = %q; want %q, and no partial role", c.next, c.prune, got, plan.Notes, c.want)
 		}
 	}
 }
