@@ -144,7 +144,7 @@ func run() error {
 		fmt.Print("\n", r.saved.sustainedTables())
 	}
 	if o.secure {
-		fmt.Print("\n", r.saved.secureTables(), "\n", r.saved.calibration())
+		fmt.Print("\n", r.saved.secureTable(), "\n", r.saved.calibration())
 	}
 	if err := r.saved.failures(); err != nil && (o.sustained || ctx.Err() != nil) {
 		return fmt.Errorf("nothing is published; the samples are in %s: %w", o.results, err)

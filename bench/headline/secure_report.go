@@ -31,15 +31,22 @@ var secureFigures = []figure{
 const methodPage = "bench/README.md"
 
 func (r *results) renderSecure() error {
-	section := r.secureTables() + "\n" + r.secureEnvironment("bench-secure", secureResultsName)
+	section := r.secureTable() + "\n" + r.secureEnvironment("bench-secure", secureResultsName)
 	return errors.Join(
 		replaceSections(performancePage, map[string]string{"secure": section}),
 		replaceSections(methodPage, map[string]string{"calibration": r.calibration()}))
 }
 
-func (r *results) secureTables() string {
+func (r *results) secureTable() string {
+	return r.byFigure([]string{barnabas, noFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...)
+}
+
+// calibration is about the harness and the disk, and how close the broker comes to that disk.
+func (r *results) calibration() string {
 	return strings.Join([]string{
-		r.byFigure([]string{barnabas, noFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...),
+		r.injectorCost(),
+		"Making one append to each of many files durable, in ms:\n",
+		r.appendTimes(),
 		"The disk's *floor* is the records/s of a program that only appends and fsyncs three copies of the same batches. " +
 			"A producer has at most five batches of a partition in flight, so one fsync can cover no more. " +
 			"The last two rows write a single file for each node.\n",
@@ -48,17 +55,8 @@ func (r *results) secureTables() string {
 			figure{"3 × 48 files, an fsync for five batches", "disk-files-pipelined", rate},
 			figure{"3 journals, an fsync for 48 batches", "disk-journal", rate},
 			figure{"3 journals, an fsync for 5 × 48 batches", "disk-journal-pipelined", rate}),
-		"What fsync costs, as ratios of the medians above:\n",
+		"What fsync costs, as ratios of medians:\n",
 		r.fsyncRatios(),
-	}, "\n")
-}
-
-// calibration is about the harness and the disk, and not about a broker.
-func (r *results) calibration() string {
-	return strings.Join([]string{
-		r.injectorCost(),
-		"Making one append to each of many files durable, in ms:\n",
-		r.appendTimes(),
 	}, "\n")
 }
 
