@@ -40,7 +40,7 @@ func TestSecureClusterInstallsGrowsAndShrinksInArgosOrder(t *testing.T) {
 	m.sync(three, nil)
 	billing := m.billing("security/ca.pem")
 	m.await("topics --describe --topic=orders --command-config=" + billing + server)
-	m.produce("--topic=orders --producer.config=" + billing + server)
+	m.produce("--topic=orders --property=value.format=text --producer.config=" + billing + server)
 	contains(t, m.run("schemas list"+asAdmin), "orders-value")
 	_, stderr, _ := real.Try(t, timeout, m.tool("topics --create --topic=other --command-config="+billing+server))
 	contains(t, stderr, "not authorized")
