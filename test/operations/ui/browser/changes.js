@@ -168,13 +168,15 @@ for (const change of CHANGES.filter(({ needsBarnabas }) => !needsBarnabas || !ON
     assert.equal(change.state(first), before);
 
     // No poll of the page can have seen this.
+    const isRejected = disturbance.says !== change.says;
     await interceptOnce(route, async (request) => {
       await disturbance.run(first);
+      if (isRejected) awaitState(() => change.state(first), disturbance.state);
       await request.continue();
     });
     await (await prepare(change, first)).click();
     await see(".notice, #toast p", disturbance.says);
-    if (disturbance.says !== change.says) await see(".notice.bad", "Nothing was changed.");
+    if (isRejected) await see(".notice.bad", "Nothing was changed.");
     awaitState(() => change.state(first), disturbance.state);
   });
 
