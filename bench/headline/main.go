@@ -141,7 +141,7 @@ func run() error {
 		return err
 	}
 	if o.sustained {
-		fmt.Print("\n", r.saved.sustainedTables())
+		fmt.Print("\n", r.saved.sustainedTable(), "\n", r.saved.sustainedRatios())
 	}
 	if o.secure {
 		fmt.Print("\n", r.saved.secureTable(), "\n", r.saved.calibration())

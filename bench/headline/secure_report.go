@@ -13,17 +13,12 @@ import (
 var secureFigures = []figure{
 	{"Produce 1 KiB in 16 KiB batches: records/s", "produce", rate},
 	{"Transactions of four producers over ten partitions: per second", "transactions", rate},
-	{"Transactions: CPU for each, µs", "transactions", cpuPerRecord},
 	{"Connect, log in and send one record: CPU, µs", "connect", cpuPerRecord},
 	{"End to end at 200 records/s: p50, ms", "end-to-end", p50},
 	{"End to end: p99, ms", "end-to-end", p99},
-	{"End to end: p99.9, ms", "end-to-end", p999},
-	{"End to end: CPU per record, µs", "end-to-end", cpuPerRecord},
 	{"Idle node, after those: % of a core", "idle", coreShare},
-	{"Idle node: system calls per second", "idle", callRate},
 	{"Idle node: memory, MB", "idle", resident},
 	{"Kafka Streams, exactly once, over 100 partitions: records/s", "streams", rate},
-	{"Kafka Streams: CPU per record, µs", "streams", cpuPerRecord},
 	{"Kafka Streams at 200 records/s, from input to committed output: p50, ms", "streams", p50},
 	{"Kafka Streams: p99, ms", "streams", p99},
 }

@@ -15,32 +15,28 @@ func (r *results) renderSustained() error {
 		}
 	}
 
-	section := r.sustainedTables() + "\n" + r.secureEnvironment("bench-sustained", sustainedResultsName)
+	section := r.sustainedTable() + "\n" + r.secureEnvironment("bench-sustained", sustainedResultsName)
 	return errors.Join(
 		replaceSections(performancePage, map[string]string{"perf-test": section}),
 		replaceSections("README.md", map[string]string{"headline": r.headline()}))
 }
 
-func (r *results) sustainedTables() string {
+func (r *results) sustainedTable() string {
 	halfRate := "Acknowledgement at " + number(r.halfOfKafkasRate()) + " records/s, half of Kafka's rate: "
-	figures := r.byFigure([]string{barnabas, noFsync, kafkaFsync, kafka4, previousFsync, previous, floor},
+	return r.byFigure([]string{barnabas, noFsync, kafkaFsync, kafka4, previousFsync, previous, floor},
 		figure{"Default batches: records/s", "default-batches", rate},
 		figure{"Default batches: CPU per record, µs", "default-batches", cpuPerRecord},
 		figure{"Default batches: cores busy, %", "default-batches", coresBusy},
 		figure{"Default batches: disk busy, %", "default-batches", diskBusy},
 		figure{"Batches of 128 KiB: records/s", "large-batches", rate},
 		figure{"Batches of 128 KiB: CPU per record, µs", "large-batches", cpuPerRecord},
-		figure{"Batches of 128 KiB: cores busy, %", "large-batches", coresBusy},
-		figure{"Batches of 128 KiB: disk busy, %", "large-batches", diskBusy},
 		figure{"Consume: records/s", "consume", rate},
 		figure{"Consume: CPU per record, µs", "consume", cpuPerRecord},
-		figure{"Consume: cores busy, %", "consume", coresBusy},
 		figure{halfRate + "p50, ms", "half-rate", p50},
 		figure{halfRate + "p99, ms", "half-rate", p99},
 		// A higher rate means that the client was catching up, which inflates the latencies.
 		figure{"The records/s in those rounds", "half-rate", rate},
 		figure{"Peak memory of a node, MB", "half-rate", peakResident})
-	return figures + "\nRatios of those medians:\n\n" + r.sustainedRatios()
 }
 
 func (r *results) sustainedRatios() string {
