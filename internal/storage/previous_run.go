@@ -98,8 +98,8 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
 			offsets, err := file.Read()
 			s.trustFlags(fsys, dir, file.Flags())
-			if file.Flags()&checkpoint.UsesRedo != 0 && !same {
-				s.judgeRedo(fsys, dir)
+			if name == layout.HighWatermarkFile && !same {
+				s.judgeRedo(fsys, dir, &file)
 			}
 			if err != nil {
 				s.Distrust(dir, name+" is unreadable")

@@ -147,13 +147,13 @@ func (s *redoScan) extend(e redo.Entry, length int) (bool, error) {
 
 // judgeRedo distrusts a directory that has lost its page cache, unless replay restores all that its redo
 // file has made durable.
-func (s Survey) judgeRedo(fsys vfs.FS, dir string) {
-	scan, err := scanRedo(fsys, dir, func(redo.Entry, []byte) error { return nil })
+func (s Survey) judgeRedo(fsys vfs.FS, dir string, highWatermarks *checkpoint.OffsetFile) {
+	doubt, err := previewReplay(fsys, dir, highWatermarks, func(redo.Entry, []byte) error { return nil })
 	switch {
 	case err != nil:
 		s.Distrust(dir, layout.RedoFile+" is unreadable")
-	case scan.doubt != "":
-		s.Distrust(dir, scan.doubt)
+	case doubt != "":
+		s.Distrust(dir, doubt)
 	}
 }
 
@@ -162,20 +162,40 @@ func (s Survey) judgeRedo(fsys vfs.FS, dir string) {
 func PreviewReplay(fsys vfs.FS, dir string, visit func(e redo.Entry, data []byte) error) (doubt string, err error) {
 	highWatermarks := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, layout.HighWatermarkFile))
 	_, _ = highWatermarks.Read() // an unreadable one leaves the redo file in force
-	if redoIsStale(&highWatermarks) {
+	return previewReplay(fsys, dir, &highWatermarks, visit)
+}
+
+func previewReplay(fsys vfs.FS, dir string, highWatermarks *checkpoint.OffsetFile, visit func(redo.Entry, []byte) error) (doubt string, err error) {
+	if redoIsStale(highWatermarks) {
 		return "", nil
 	}
 
 	scan, err := scanRedo(fsys, dir, visit)
-	if scan.doubt == redoMissing && !highWatermarks.WasRead() { // nothing says that there was one
+	flagged := highWatermarks.Flags()&checkpoint.UsesRedo != 0
+	if scan.doubt == redoMissing && !flagged && !scan.crashedWithMarkers() { // nothing says that there was one
 		return "", err
 	}
 	return scan.doubt, err
 }
 
+// crashedWithMarkers shows that a redo file was in use, where a damaged checkpoint cannot.
+func (s *redoScan) crashedWithMarkers() bool {
+	if clean, _ := vfs.Exists(s.fsys, filepath.Join(s.dir, layout.CleanFile)); clean {
+		return false
+	}
+	for tp := range partitionsIn(s.fsys, s.dir) {
+		if p, _ := s.readPartition(tp); p != nil && len(p.markers) > 0 { // an unreadable one is reported by itself
+			return true
+		}
+	}
+	return false
+}
+
 // redoIsStale reports whether another program has run since a redo file was used, or nothing was written to it.
+// A corrupt checkpoint may have lost its flag.
 func redoIsStale(highWatermarks *checkpoint.OffsetFile) bool {
-	return highWatermarks.WasRead() && highWatermarks.Flags()&checkpoint.UsesRedo == 0
+	isSound := highWatermarks.WasRead() && highWatermarks.Integrity() != checkpoint.Corrupt
+	return isSound && highWatermarks.Flags()&checkpoint.UsesRedo == 0
 }
 
 // replayed is a segment that has entries.

@@ -126,6 +126,30 @@ func TestWhatReplayCannotRestoreIsReported(t *testing.T) {
 	}
 }
 
+func TestACorruptFlagLeavesTheRedoFileInForce(t *testing.T) {
+	for name, c := range map[string]struct {
+		removed  []string
+		end      int64
+		reported bool
+	}{
+		"with the file":    {nil, 2, false},
+		"without the file": {[]string{testRedoPath}, 1, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newRedoBroker(t)
+			b.disk = b.disk.CrashClone(vfs.LoseUnsynced, nil)
+			patch(t, b.disk, "/d/"+layout.HighWatermarkFile, func(data []byte) []byte {
+				return []byte(strings.Replace(string(data), "#redo", "#rgdo", 1))
+			})
+			for _, path := range c.removed {
+				must(t, b.disk.Remove(path))
+			}
+			must(t, b.disk.SyncAll("/"))
+			b.wantAfterPowerLoss(c.end, c.reported)
+		})
+	}
+}
+
 func TestReplayRestoresASegmentWithoutARebootToo(t *testing.T) {
 	for name, change := range map[string]func([]byte) []byte{
 		"a copy that ends early": func(b []byte) []byte { return b[:len(b)/2+1] },

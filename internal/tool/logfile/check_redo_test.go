@@ -113,6 +113,36 @@ func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
 	}
 }
 
+func TestAMarkerStandsInForADamagedFlag(t *testing.T) {
+	for name, c := range map[string]struct {
+		checkpoint string
+		files      []string
+		incomplete bool
+	}{
+		"a zeroed checkpoint":   {"\x00\x00\x00\x00", []string{"mixed-0/" + markerFile}, true},
+		"a corrupt flag":        {"0\n1\n#rgdo 0 0\n", []string{"mixed-0/" + markerFile}, true},
+		"no marker":             {"0\n1\n#rgdo 0 0\n", nil, false},
+		"a clean shutdown":      {"0\n1\n#rgdo 0 0\n", []string{"mixed-0/" + markerFile, layout.CleanFile}, false},
+		"another program's run": {"0\n0\n", []string{"mixed-0/" + markerFile}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, _, _ := checked(t, "d", func(dir string) {
+				if err := os.Remove(filepath.Join(dir, layout.CleanFile)); err != nil {
+					t.Fatal(err)
+				}
+				write(t, []byte(c.checkpoint), dir, layout.HighWatermarkFile)
+				for _, file := range c.files {
+					write(t, nil, dir, file)
+				}
+			})
+
+			if complete := strings.Contains(out, "has every whole batch"); complete == c.incomplete {
+				t.Errorf("complete = %t, want %t:\n%s", complete, !c.incomplete, out)
+			}
+		})
+	}
+}
+
 func TestTheRedoFileIsFoundThroughASymbolicLink(t *testing.T) {
 	for _, name := range []string{"into the log directory", "out of the log directory", "as the working directory"} {
 		t.Run(name, func(t *testing.T) {
