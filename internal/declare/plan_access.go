@@ -86,6 +86,11 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team
 	})
 	p.rejectStranded(stranded, named)
 
+	// Without pruning, whole roles stay too. But no later run looks at a dropped prefix.
+	reviewed := withFormer
+	if !p.policy.Prune {
+		reviewed = p.withDroppedPrefixes(teams)
+	}
 	for _, binding := range sortedBindings(p.state.acls) {
 		at, isCovered := named[binding.Principal]
 		if !isCovered {
@@ -95,7 +100,7 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team
 		switch {
 		case !isCovered && isStranded: // rejected above
 		case !isCovered:
-			p.notePartOfARole(withFormer, binding)
+			p.notePartOfARole(reviewed, binding)
 		case declared[binding]:
 		case p.policy.Prune:
 			p.Steps = append(p.Steps, Step{Action: RemoveACL, Detail: binding.String(), at: at, binding: binding})

@@ -173,7 +173,17 @@ func dropsPrefix(teams []spec.Team, defaults map[string]string) bool {
 	return false
 }
 
-// notePartOfARole names an ACL that pruning leaves, if it may be what remains of a former member's role.
+// withDroppedPrefixes returns the teams with only the prefixes that they give up in this run.
+func (p *planner) withDroppedPrefixes(teams []spec.Team) []spec.Team {
+	dropped := p.withFormerPrefixes(teams)
+	for i, team := range teams {
+		isKept := func(prefix string) bool { return slices.Contains(team.Prefixes, prefix) }
+		dropped[i].Prefixes = slices.DeleteFunc(slices.Clone(dropped[i].Prefixes), isKept)
+	}
+	return dropped
+}
+
+// notePartOfARole names an ACL that stays, if it may be what remains of a former member's role.
 func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
 	isOnPrefix := func(prefix string) bool {
 		isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, prefix), b) }
@@ -181,7 +191,7 @@ func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
 		return isNamed && slices.ContainsFunc(spec.Roles, isOfRole) || isOfStreams(b, prefix)
 	}
 	for _, team := range teams {
-		if p.policy.Prune && slices.ContainsFunc(team.Prefixes, isOnPrefix) {
+		if slices.ContainsFunc(team.Prefixes, isOnPrefix) {
 			p.notef("the ACL \"%s\" stays, since its principal has no whole role in team %s", b, team.Name)
 		}
 	}

@@ -86,14 +86,23 @@ func TestAPrunedTeamHasWhatItsFileSaysAndOthersKeepTheirs(t *testing.T) {
 
 func TestPruningNamesWhatRemainsOfAFormerMembersRole(t *testing.T) {
 	old := loadText(t, "teams: [{name: shop, streams: [shop.x], applications: [User:b]}]")
-	for _, next := range []string{"teams: [{name: shop}]", "teams: [{name: shop, prefixes: [store.]}]"} {
+	for _, c := range []struct {
+		next           string
+		prune, isNamed bool
+	}{
+		{"teams: [{name: shop}]", true, true},
+		{"teams: [{name: shop}]", false, false},
+		{"teams: [{name: shop, prefixes: [store.]}]", true, true},
+		{"teams: [{name: shop, prefixes: [store.]}]", false, true}, // no later run knows the prefix
+	} {
 		for i, remaining := range old.ACLs {
 			current := stateOf(&spec.Spec{Defaults: old.Defaults, ACLs: old.ACLs[i : i+1]})
 
-			plan, faults := newPlan(loadText(t, next), current, Policy{Prune: true})
+			plan, faults := newPlan(loadText(t, c.next), current, Policy{Prune: c.prune})
 			notes := strings.Join(plan.Notes, "\n")
-			if len(faults) > 0 || !strings.Contains(notes, "User:b") || !strings.Contains(notes, "no whole role in team shop") {
-				t.Errorf("%s with %v: faults = %v, notes = %q; want only a note that User:b keeps it", next, remaining, faults, notes)
+			isNamed := strings.Contains(notes, "User:b") && strings.Contains(notes, "no whole role in team shop")
+			if len(faults) > 0 || isNamed != c.isNamed {
+				t.Errorf("%+v with %v: faults = %v, notes = %q; want no fault, and a note that User:b keeps it: %t", c, remaining, faults, notes, c.isNamed)
 			}
 		}
 	}
