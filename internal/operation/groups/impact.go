@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -27,6 +28,10 @@ type Impact struct {
 	// only one of them applies, as the group starts at the end or at the beginning, and they are Unknown
 	// while a partition is unavailable.
 	Skipped, Repeated int64
+
+	// keepsLower is set if a deletion leaves an offset in a lower partition of the same topic. The coordinator
+	// then returns 0 for a deleted one, if that partition was added.
+	keepsLower bool
 }
 
 // ResetImpact returns the impact of giving a group new offsets.
@@ -54,11 +59,14 @@ func DeletionImpact(before Progress, set kadm.TopicsSet, bounds Bounds) Impact {
 	impact := Impact{Group: before.Group, IsShare: before.IsShare, IsDeletion: true}
 	isCounted := true
 	for _, t := range set.Sorted() {
+		lowestKept := lowestOutside(before, t.Topic, set)
 		for _, p := range slices.Sorted(slices.Values(t.Partitions)) {
 			old, exists := impact.add(before, t.Topic, p)
 			if !exists {
 				continue
 			}
+
+			impact.keepsLower = impact.keepsLower || p > lowestKept
 
 			within, err := bounds.Clamp(t.Topic, p, old)
 			if err != nil {
@@ -75,6 +83,17 @@ func DeletionImpact(before Progress, set kadm.TopicsSet, bounds Bounds) Impact {
 		impact.Repeated = Unknown
 	}
 	return impact
+}
+
+// lowestOutside returns the lowest partition of a topic that has an offset and is not in a set, or math.MaxInt32.
+func lowestOutside(before Progress, topic string, set kadm.TopicsSet) int32 {
+	lowest := int32(math.MaxInt32)
+	for p, o := range before.Offsets[topic] {
+		if o.At >= 0 && !set.Lookup(topic, p) {
+			lowest = min(lowest, p)
+		}
+	}
+	return lowest
 }
 
 // add records an affected partition, and returns its offset if it has one.
@@ -130,12 +149,15 @@ func (i Impact) RestoreCommand(file string) []string {
 	return []string{command, "reset-offsets", "--group", i.Group, "--from-file", file, "--execute"}
 }
 
-// Summary returns a sentence that says how many records the group skips or repeats, or "" if it has
-// no offset to count from.
+// Summary says how many records the group skips or repeats. It is "" if the group has no offset to count from.
 func (i Impact) Summary() string {
 	setting := "auto.offset.reset"
 	if i.IsShare {
 		setting = "share.auto.offset.reset"
+	}
+	exception := ""
+	if i.keepsLower {
+		exception = " In a partition that was added after its first commit in the topic, it may start at offset 0 instead."
 	}
 
 	switch {
@@ -145,10 +167,10 @@ func (i Impact) Summary() string {
 		return fmt.Sprintf("With the new offsets, group '%s' skips %s and repeats %s.", i.Group, countRecords(i.Skipped), countRecords(i.Repeated))
 	case i.Skipped == Unknown:
 		const format = "Without these offsets, group '%s' starts where %s says. A partition is unavailable, so it is unknown how many records it skips or repeats."
-		return fmt.Sprintf(format, i.Group, setting)
+		return fmt.Sprintf(format, i.Group, setting) + exception
 	}
 	const format = "Without these offsets, group '%s' skips %s if its %s is latest, and repeats %s if it is earliest."
-	return fmt.Sprintf(format, i.Group, countRecords(i.Skipped), setting, countRecords(i.Repeated))
+	return fmt.Sprintf(format, i.Group, countRecords(i.Skipped), setting, countRecords(i.Repeated)) + exception
 }
 
 func countRecords(n int64) string {

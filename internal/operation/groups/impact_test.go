@@ -63,3 +63,23 @@ func TestADeletionCountsBothWaysOrNeither(t *testing.T) {
 		t.Errorf("with an offline partition: %+v, %q, want the old offset and no count", impact, impact.Summary())
 	}
 }
+
+func TestADeletionSaysWhereAnAddedPartitionMayStart(t *testing.T) {
+	for _, c := range []struct {
+		deleted []int32
+		want    bool
+	}{
+		{[]int32{2}, true},
+		{[]int32{0, 2}, true},
+		{[]int32{0}, false},
+		{[]int32{0, 1, 2}, false},
+	} {
+		var set kadm.TopicsSet
+		set.Add("t", c.deleted...)
+
+		summary := DeletionImpact(progressAt("g", 30, 30, 30), set, threePartitions()).Summary()
+		if got := strings.Contains(summary, "offset 0"); got != c.want {
+			t.Errorf("deleting %v: the summary names offset 0 = %t, want %t: %s", c.deleted, got, c.want, summary)
+		}
+	}
+}
