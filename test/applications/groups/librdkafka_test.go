@@ -46,6 +46,9 @@ func TestAConsumerThatAssignsItsPartitionsResumesFromItsCommit(t *testing.T) {
 	t.Parallel()
 	onOneNodeAndTwoOfThree(t, func(t *testing.T, u fixture.User) {
 		u.CreateTopic("events", 1)
+
+		// Such a consumer does not retry NOT_COORDINATOR, which it can get while __consumer_offsets is new.
+		u.Commit("earlier", "events", 0, 0)
 		for run := range 3 {
 			produce(t, u.Bootstrap, "events", 10*run, 10*run+10)
 			for _, mode := range []string{"assign", "transact"} {

@@ -7,7 +7,10 @@ import (
 	"testing"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestThreeNodesWithoutSettingsSurviveALostDisk(t *testing.T) {
@@ -37,7 +40,8 @@ func TestTheDefaultMinISRFollowsAPartitionsReplicas(t *testing.T) {
 	for _, n := range c.Nodes[3:] {
 		n.Roles, n.Voters = "broker", c.Node(1).Voters
 	}
-	c.Start(c.Nodes...)
+	c.Start(c.Nodes[:3]...) // so that a voter is the controller
+	c.Start(c.Nodes[3:]...)
 	c.AwaitLiveBrokers(5)
 	u := c.Via(c.Node(1))
 	u.CreateTopicOn("three", []int32{1, 4, 5})
@@ -45,10 +49,16 @@ func TestTheDefaultMinISRFollowsAPartitionsReplicas(t *testing.T) {
 	u.CreateTopicOn("two", []int32{1, 4})
 	u.CreateTopicOn("moving", []int32{1})
 
-	// The move cannot finish, since its targets only seem to be alive.
+	// The move cannot finish, since its targets only seem to be alive. A client might ask one of them.
 	c.Node(4).Freeze()
 	c.Node(5).Freeze()
-	u.Reassign("moving", 1, 4, 5)
+	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
+		{Topic: "moving", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1, 4, 5}}}},
+	}
+	if r := raw.Ask[*kmsg.AlterPartitionAssignmentsResponse](t, u.Seeds()[0], move); r.ErrorCode != 0 || r.Topics[0].Partitions[0].ErrorCode != 0 {
+		t.Fatalf("the response to the move = %+v, want no error", r)
+	}
 	c.Kill(c.Node(4), c.Node(5))
 	u.Await("topics describe moving", "Adding Replicas: 4,5")
 	u.Await("why three", "acks=all is rejected: 1 in sync [1], and min.insync.replicas requires 2")
