@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/sys/pacing"
 
@@ -47,9 +46,13 @@ func Apply(ctx context.Context, c Cluster, s *spec.Spec, o Options) (*Plan, erro
 		since = time.Now()
 		o.Done(step)
 	}
+	var onDropped []string
+	settingTeams := func(plan *Plan) { onDropped = append(onDropped, plan.onDropped...) }
+
 	var least time.Duration // grows once the cluster has shown that it is changing
 	for pause := 20 * time.Millisecond; ; pause = pacing.Double(pause, longestPause) {
-		plan, err := c.attempt(ctx, s, o, done)
+		plan, err := c.attempt(ctx, s, o, done, settingTeams)
+		plan = plan.withNotes(onDropped)
 		if err == nil {
 			return plan, nil
 		}
@@ -67,18 +70,19 @@ func Apply(ctx context.Context, c Cluster, s *spec.Spec, o Options) (*Plan, erro
 	}
 }
 
-func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func(Step)) (*Plan, error) {
-	plan, current, err := c.prepare(ctx, s, o.Policy, nil)
+func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func(Step), settingTeams func(*Plan)) (*Plan, error) {
+	plan, current, err := c.prepare(ctx, s, o.Policy)
 
 	// Brokers validate by the limits that they have, so the other steps are checked again under the new ones.
 	if err == nil && plan.setsTeams() && !o.DryRun && !o.CreateOnly {
+		settingTeams(plan)
 		if err := c.run(ctx, plan.Steps[:1], current, nil, done); err != nil {
 			return plan, err
 		}
 		if err := c.awaitTeams(ctx, plan.Steps[0]); err != nil {
 			return plan, err
 		}
-		plan, current, err = c.prepare(ctx, s, o.Policy, plan.teams.before.Teams())
+		plan, current, err = c.prepare(ctx, s, o.Policy)
 	}
 	if err != nil {
 		return plan, err
@@ -98,12 +102,11 @@ func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func
 }
 
 // prepare returns a plan, and fails unless its steps pass the checks that can be made in advance.
-func (c Cluster) prepare(ctx context.Context, s *spec.Spec, policy Policy, formerTeams []*config.Team) (*Plan, *state, error) {
+func (c Cluster) prepare(ctx context.Context, s *spec.Spec, policy Policy) (*Plan, *state, error) {
 	current, err := c.read(ctx, s, policy)
 	if err != nil {
 		return nil, nil, err
 	}
-	current.formerTeams = formerTeams
 	plan, faults := newPlan(s, current, policy)
 	if len(faults) > 0 {
 		return plan, nil, faults

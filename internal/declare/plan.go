@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -103,6 +104,19 @@ type Plan struct {
 	Notes []string
 
 	teams teamChange
+	// onDropped are the notes on prefixes that teams give up. No plan knows those once the teams have changed.
+	onDropped []string
+}
+
+// withNotes adds the notes that a plan lacks. The plan may be nil.
+func (p *Plan) withNotes(notes []string) *Plan {
+	for _, note := range notes {
+		p = cmp.Or(p, &Plan{})
+		if !slices.Contains(p.Notes, note) {
+			p.Notes = append(p.Notes, note)
+		}
+	}
+	return p
 }
 
 // ErrTooFewBrokers is the cause of a fault that ends when more brokers run.

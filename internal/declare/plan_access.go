@@ -78,19 +78,14 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team
 	if p.policy.CreateOnly {
 		return
 	}
-	ofRoles, withFormer := p.formerMembers(teams), p.withFormerPrefixes(teams)
-	stranded := p.formerMembers(withFormer)
+	ofRoles, dropped := p.formerMembers(teams), p.withDroppedPrefixes(teams)
+	stranded := p.formerMembers(dropped)
 	maps.DeleteFunc(stranded, func(b spec.Binding, _ spec.Position) bool {
 		_, isFoundLater := ofRoles[b]
 		return isFoundLater || declared[b]
 	})
 	p.rejectStranded(stranded, named)
 
-	// Without pruning, whole roles stay too. But no later run looks at a dropped prefix.
-	reviewed := withFormer
-	if !p.policy.Prune {
-		reviewed = p.withDroppedPrefixes(teams)
-	}
 	for _, binding := range sortedBindings(p.state.acls) {
 		at, isCovered := named[binding.Principal]
 		if !isCovered {
@@ -100,7 +95,12 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User, teams []spec.Team
 		switch {
 		case !isCovered && isStranded: // rejected above
 		case !isCovered:
-			p.notePartOfARole(reviewed, binding)
+			notes := notesOnPartOfARole(dropped, binding)
+			p.onDropped = append(p.onDropped, notes...)
+			if len(notes) == 0 && p.policy.Prune {
+				notes = notesOnPartOfARole(teams, binding)
+			}
+			p.Notes = append(p.Notes, notes...)
 		case declared[binding]:
 		case p.policy.Prune:
 			p.Steps = append(p.Steps, Step{Action: RemoveACL, Detail: binding.String(), at: at, binding: binding})

@@ -2,6 +2,7 @@ package declare
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -105,17 +106,17 @@ func (p *planner) checkLeastReplicas(topic spec.Topic) {
 	}
 }
 
-// withFormerPrefixes returns the teams, each also with the prefixes that it gives up in this run.
-func (p *planner) withFormerPrefixes(teams []spec.Team) []spec.Team {
-	teams = slices.Clone(teams)
-	for i, team := range teams {
-		for _, old := range slices.Concat(p.state.formerTeams, p.teams.before.Teams()) {
+// withDroppedPrefixes returns the teams with only the prefixes that they give up in this run.
+func (p *planner) withDroppedPrefixes(teams []spec.Team) (dropped []spec.Team) {
+	for _, team := range teams {
+		isKept := func(prefix string) bool { return slices.Contains(team.Prefixes, prefix) }
+		for _, old := range p.teams.before.Teams() {
 			if old.Name == team.Name {
-				teams[i].Prefixes = slices.Concat(teams[i].Prefixes, old.Prefixes)
+				dropped = append(dropped, spec.Team{Name: team.Name, At: team.At, Prefixes: slices.DeleteFunc(slices.Clone(old.Prefixes), isKept)})
 			}
 		}
 	}
-	return teams
+	return dropped
 }
 
 // formerMembers returns the ACLs of whoever has a whole role in a team. Other ACLs on its names stay,
@@ -173,18 +174,8 @@ func dropsPrefix(teams []spec.Team, defaults map[string]string) bool {
 	return false
 }
 
-// withDroppedPrefixes returns the teams with only the prefixes that they give up in this run.
-func (p *planner) withDroppedPrefixes(teams []spec.Team) []spec.Team {
-	dropped := p.withFormerPrefixes(teams)
-	for i, team := range teams {
-		isKept := func(prefix string) bool { return slices.Contains(team.Prefixes, prefix) }
-		dropped[i].Prefixes = slices.DeleteFunc(slices.Clone(dropped[i].Prefixes), isKept)
-	}
-	return dropped
-}
-
-// notePartOfARole names an ACL that stays, if it may be what remains of a former member's role.
-func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
+// notesOnPartOfARole names an ACL that stays, if it may be what remains of a former member's role.
+func notesOnPartOfARole(teams []spec.Team, b spec.Binding) (notes []string) {
 	isOnPrefix := func(prefix string) bool {
 		isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, prefix), b) }
 		isNamed := strings.TrimPrefix(b.Name, config.DeadLetterPrefix) == prefix
@@ -192,9 +183,10 @@ func (p *planner) notePartOfARole(teams []spec.Team, b spec.Binding) {
 	}
 	for _, team := range teams {
 		if slices.ContainsFunc(team.Prefixes, isOnPrefix) {
-			p.notef("the ACL \"%s\" stays, since its principal has no whole role in team %s", b, team.Name)
+			notes = append(notes, fmt.Sprintf("the ACL \"%s\" stays, since its principal has no whole role in team %s", b, team.Name))
 		}
 	}
+	return notes
 }
 
 // wholeRoles returns the ACLs of the roles that a principal has in full for a prefix.

@@ -17,8 +17,6 @@ type state struct {
 	restorePaused bool
 
 	defaults map[string]string
-	// formerTeams are those that this run has replaced. The ACLs of their prefixes may remain.
-	formerTeams []*config.Team
 	// foreign has the properties that these brokers know, if the files have one that Barnabas does not.
 	foreign map[string]bool
 	topics  map[string]*topicState
