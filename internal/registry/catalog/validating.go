@@ -151,7 +151,7 @@ func (q *Request) authorizeNewVersion(subject string, records []string) error {
 		q.Access.Denied(acl.AlterConfigs, topic)
 		by, needed := "subject", "that topic"
 		if !ValidatesBy(topic, q.TopicRules[topic], subject, records...) {
-			by, needed = "an alias of subject", "that topic or on the topic "+own
+			by, needed = "an alias of subject", "the topic "+own+", or on each topic that rejects records by it"
 		}
 		return Errorf(Forbidden, "Not authorized: %s rejects records by %s '%s', so a new version needs AlterConfigs "+
 			"on %s. Register the schema before you deploy its producer", q.nameTopic(topic), by, subject, needed)

@@ -104,7 +104,7 @@ func TestADenialThroughAnAliasNamesItAndBothRights(t *testing.T) {
 
 	rules := TopicRules{"hidden": {Value: config.TopicName}}
 	_, _, err := registerWithRules(admin.catalog, everywhere(acl.Write), rules, "lent-value", titled("A"))
-	const want = "by an alias of subject 'lent-value', so a new version needs AlterConfigs on that topic or on the topic lent."
+	const want = "by an alias of subject 'lent-value', so a new version needs AlterConfigs on the topic lent, or on each topic that"
 	if !isForbidden(err) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {
 		t.Errorf("error = %v, want a denial with %q and without the hidden topic", err, want)
 	}
