@@ -2,7 +2,6 @@ package groups
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -29,9 +28,9 @@ type Impact struct {
 	// while a partition is unavailable.
 	Skipped, Repeated int64
 
-	// keepsLower is set if a deletion leaves an offset in a lower partition of the same topic. The coordinator
-	// then returns 0 for a deleted one, if that partition was added.
-	keepsLower bool
+	// splitsTopic is set if a deletion takes only some of the offsets in a topic. Brokers do not tell
+	// which partitions were added, nor which offsets are stored.
+	splitsTopic bool
 }
 
 // ResetImpact returns the impact of giving a group new offsets.
@@ -59,14 +58,14 @@ func DeletionImpact(before Progress, set kadm.TopicsSet, bounds Bounds) Impact {
 	impact := Impact{Group: before.Group, IsShare: before.IsShare, IsDeletion: true}
 	isCounted := true
 	for _, t := range set.Sorted() {
-		lowestKept := lowestOutside(before, t.Topic, set)
+		keepsSome := keepsOffset(before, t.Topic, set)
 		for _, p := range slices.Sorted(slices.Values(t.Partitions)) {
 			old, exists := impact.add(before, t.Topic, p)
 			if !exists {
 				continue
 			}
 
-			impact.keepsLower = impact.keepsLower || p > lowestKept
+			impact.splitsTopic = impact.splitsTopic || keepsSome
 
 			within, err := bounds.Clamp(t.Topic, p, old)
 			if err != nil {
@@ -85,15 +84,14 @@ func DeletionImpact(before Progress, set kadm.TopicsSet, bounds Bounds) Impact {
 	return impact
 }
 
-// lowestOutside returns the lowest partition of a topic that has an offset and is not in a set, or math.MaxInt32.
-func lowestOutside(before Progress, topic string, set kadm.TopicsSet) int32 {
-	lowest := int32(math.MaxInt32)
+// keepsOffset reports whether a group has an offset in a partition of a topic that is not in a set.
+func keepsOffset(before Progress, topic string, set kadm.TopicsSet) bool {
 	for p, o := range before.Offsets[topic] {
 		if o.At >= 0 && !set.Lookup(topic, p) {
-			lowest = min(lowest, p)
+			return true
 		}
 	}
-	return lowest
+	return false
 }
 
 // add records an affected partition, and returns its offset if it has one.
@@ -156,8 +154,9 @@ func (i Impact) Summary() string {
 		setting = "share.auto.offset.reset"
 	}
 	exception := ""
-	if i.keepsLower {
-		exception = " In a partition that was added after its first commit in the topic, it may start at offset 0 instead."
+	if i.splitsTopic {
+		exception = " Partitions that were added after its first commit can differ, named or not: " +
+			"one without a commit is at offset 0 until the group's last commit in the topic is deleted."
 	}
 
 	switch {

@@ -71,7 +71,7 @@ func TestADeletionSaysWhereAnAddedPartitionMayStart(t *testing.T) {
 	}{
 		{[]int32{2}, true},
 		{[]int32{0, 2}, true},
-		{[]int32{0}, false},
+		{[]int32{0, 1}, true},
 		{[]int32{0, 1, 2}, false},
 	} {
 		var set kadm.TopicsSet
