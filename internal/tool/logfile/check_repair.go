@@ -89,7 +89,7 @@ func (r *repairer) files(from, to string) error {
 		case strings.HasSuffix(name, "checkpoint") && !wholeCheckpoint(b), name == "partition.metadata" && metadataFault(b) != "", name == "meta.properties" && identity != nil:
 			continue
 		}
-		if err := os.WriteFile(filepath.Join(to, name), b, 0o644); err != nil {
+		if err := vfs.WriteFileAtomic(vfs.OS, filepath.Join(to, name), b, 0o644, true); err != nil {
 			return err
 		}
 	}
@@ -162,7 +162,7 @@ func (c *segmentCopy) setAside(from io.ReaderAt, pos, end int64) error {
 	}
 	_, err = io.Copy(f, io.NewSectionReader(from, pos, end-pos))
 	c.r.lost += end - pos
-	return errors.Join(err, f.Close())
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 func (c *segmentCopy) close() error {
