@@ -178,11 +178,15 @@ func previewReplay(fsys vfs.FS, dir string, highWatermarks *checkpoint.OffsetFil
 	return scan.doubt, err
 }
 
-// crashedWithMarkers shows that a redo file was in use, where a damaged checkpoint cannot.
+// crashedWithMarkers shows that a redo file was in use, where a damaged checkpoint cannot. Markers outlast
+// a clean shutdown, and so may be in a directory in which no broker has run.
 func (s *redoScan) crashedWithMarkers() bool {
-	if clean, _ := vfs.Exists(s.fsys, filepath.Join(s.dir, layout.CleanFile)); clean {
+	hasRun, _ := vfs.Exists(s.fsys, filepath.Join(s.dir, layout.BootFile))
+	clean, _ := vfs.Exists(s.fsys, filepath.Join(s.dir, layout.CleanFile))
+	if !hasRun || clean {
 		return false
 	}
+
 	for tp := range partitionsIn(s.fsys, s.dir) {
 		if p, _ := s.readPartition(tp); p != nil && len(p.markers) > 0 { // an unreadable one is reported by itself
 			return true

@@ -150,6 +150,19 @@ func TestACorruptFlagLeavesTheRedoFileInForce(t *testing.T) {
 	}
 }
 
+func TestALeftoverRedoFileCastsNoDoubtAfterACleanShutdown(t *testing.T) {
+	b := newRedoBroker(t)
+	leftover := readFile(t, b.disk, testRedoPath)
+	must(t, b.m.Close())
+
+	// An earlier release removes the markers, and leaves the file.
+	removeMarkers(t, b.disk)
+	must(t, vfs.WriteFile(b.disk, testRedoPath, leftover, 0o644))
+	must(t, b.disk.Remove("/d/"+layout.HighWatermarkFile))
+	must(t, b.disk.SyncAll("/"))
+	b.wantAfterPowerLoss(2, false)
+}
+
 func TestReplayRestoresASegmentWithoutARebootToo(t *testing.T) {
 	for name, change := range map[string]func([]byte) []byte{
 		"a copy that ends early": func(b []byte) []byte { return b[:len(b)/2+1] },

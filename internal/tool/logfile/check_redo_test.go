@@ -114,16 +114,18 @@ func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
 }
 
 func TestAMarkerStandsInForADamagedFlag(t *testing.T) {
+	const marker = "mixed-0/" + markerFile
 	for name, c := range map[string]struct {
 		checkpoint string
 		files      []string
 		incomplete bool
 	}{
-		"a zeroed checkpoint":   {"\x00\x00\x00\x00", []string{"mixed-0/" + markerFile}, true},
-		"a corrupt flag":        {"0\n1\n#rgdo 0 0\n", []string{"mixed-0/" + markerFile}, true},
-		"no marker":             {"0\n1\n#rgdo 0 0\n", nil, false},
-		"a clean shutdown":      {"0\n1\n#rgdo 0 0\n", []string{"mixed-0/" + markerFile, layout.CleanFile}, false},
-		"another program's run": {"0\n0\n", []string{"mixed-0/" + markerFile}, false},
+		"a zeroed checkpoint":             {"\x00\x00\x00\x00", []string{marker, layout.BootFile}, true},
+		"a corrupt flag":                  {"0\n1\n#rgdo 0 0\n", []string{marker, layout.BootFile}, true},
+		"no marker":                       {"0\n1\n#rgdo 0 0\n", []string{layout.BootFile}, false},
+		"a partition that was copied out": {"", []string{marker}, false},
+		"a clean shutdown":                {"0\n1\n#rgdo 0 0\n", []string{marker, layout.BootFile, layout.CleanFile}, false},
+		"another program's run":           {"0\n0\n", []string{marker, layout.BootFile}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, _, _ := checked(t, "d", func(dir string) {
