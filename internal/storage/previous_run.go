@@ -98,8 +98,7 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
 			offsets, err := file.Read()
 			s.trustFlags(fsys, dir, file.Flags())
-			mayNeedRedo := file.Flags()&checkpoint.UsesRedo != 0 || name == layout.HighWatermarkFile && !clean
-			if mayNeedRedo && !same {
+			if name == layout.HighWatermarkFile && !same {
 				s.judgeRedo(fsys, dir, &file)
 			}
 			if err != nil {

@@ -166,24 +166,23 @@ func PreviewReplay(fsys vfs.FS, dir string, visit func(e redo.Entry, data []byte
 }
 
 func previewReplay(fsys vfs.FS, dir string, highWatermarks *checkpoint.OffsetFile, visit func(redo.Entry, []byte) error) (doubt string, err error) {
-	if redoIsStale(highWatermarks) {
+	flagged := highWatermarks.Flags()&checkpoint.UsesRedo != 0
+	clean, _ := vfs.Exists(fsys, filepath.Join(dir, layout.CleanFile))
+	if redoIsStale(highWatermarks) || clean && !flagged {
 		return "", nil
 	}
 
 	scan, err := scanRedo(fsys, dir, visit)
-	flagged := highWatermarks.Flags()&checkpoint.UsesRedo != 0
-	if scan.doubt == redoMissing && !flagged && !scan.crashedWithMarkers() { // nothing says that there was one
+	if scan.doubt == redoMissing && !flagged && !scan.ranWithMarkers() { // nothing says that there was one
 		return "", err
 	}
 	return scan.doubt, err
 }
 
-// crashedWithMarkers shows that a redo file was in use, where a damaged checkpoint cannot. Markers outlast
+// ranWithMarkers shows that a redo file was in use, where a damaged checkpoint cannot. Markers outlast
 // a clean shutdown, and so may be in a directory in which no broker has run.
-func (s *redoScan) crashedWithMarkers() bool {
-	hasRun, _ := vfs.Exists(s.fsys, filepath.Join(s.dir, layout.BootFile))
-	clean, _ := vfs.Exists(s.fsys, filepath.Join(s.dir, layout.CleanFile))
-	if !hasRun || clean {
+func (s *redoScan) ranWithMarkers() bool {
+	if hasRun, _ := vfs.Exists(s.fsys, filepath.Join(s.dir, layout.BootFile)); !hasRun {
 		return false
 	}
 

@@ -150,6 +150,21 @@ func TestACorruptFlagLeavesTheRedoFileInForce(t *testing.T) {
 	}
 }
 
+func TestNoFlippedBitOfTheCheckpointLosesARecord(t *testing.T) {
+	const path = "/d/" + layout.HighWatermarkFile
+	crashed := newRedoBroker(t).disk.CrashClone(vfs.LoseUnsynced, nil)
+	intact := readFile(t, crashed, path)
+	for bit := range 8 * len(intact) {
+		disk := crashed.CrashClone(vfs.LoseUnsynced, nil)
+		patch(t, disk, path, func(b []byte) []byte { b[bit/8] ^= 1 << (bit % 8); return b })
+		must(t, disk.SyncAll("/"))
+
+		if _, end := lossAfterPowerLoss(t, disk, unchanged); end != 2 {
+			t.Errorf("with bit %d of byte %d of %q flipped: end = %d, want 2", bit%8, bit/8, intact, end)
+		}
+	}
+}
+
 func TestALeftoverRedoFileCastsNoDoubtAfterACleanShutdown(t *testing.T) {
 	b := newRedoBroker(t)
 	leftover := readFile(t, b.disk, testRedoPath)

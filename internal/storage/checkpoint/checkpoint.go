@@ -142,6 +142,9 @@ func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
 	c.wasRead = len(data) > 0
 	c.flags = takeFlags(offsets)
 	c.integrity = verify(data, offsets)
+	if c.flags != 0 && !endsInFlag(data) {
+		c.integrity = Corrupt
+	}
 	c.last, c.outdated = SortedEntries(offsets), c.checksummed && c.integrity != Intact
 	return offsets, nil
 }

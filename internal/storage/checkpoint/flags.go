@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"bytes"
 	"slices"
 
 	"barnabas/internal/protocol/wire"
@@ -58,6 +59,12 @@ func takeFlags(offsets map[wire.TopicPartition]int64) (flags Flags) {
 		flags |= SyncsTransactions
 	}
 	return flags
+}
+
+// endsInFlag holds for every file with flags, unless damage has made the last one look like a partition.
+func endsInFlag(data []byte) bool {
+	data = bytes.TrimRight(data, "\n")
+	return data[bytes.LastIndexByte(data, '\n')+1] == '#'
 }
 
 func (f Flags) appendEntries(entries []Entry) []Entry {

@@ -79,6 +79,13 @@ func TestACopyHasTheRecordsOfTheRedoFile(t *testing.T) {
 	}
 }
 
+func removeCleanFile(t *testing.T, dir string) {
+	t.Helper()
+	if err := os.Remove(filepath.Join(dir, layout.CleanFile)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func copyIn(output string) string {
 	_, rest, _ := strings.Cut(output, "the copy in ")
 	return strings.Fields(rest)[0]
@@ -95,10 +102,14 @@ func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
 		"no checkpoint to ask":      {"", []byte("x"), true},
 		"neither file":              {"", nil, false},
 		"a stale truncated file":    {"0\n0\n", []byte("x"), false},
+		"a file after a clean end":  {"", []byte("x"), false},
 		"no file after a clean end": {"0\n0\n", nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, problems, _ := checked(t, "d", func(dir string) {
+				if !strings.Contains(name, "clean end") {
+					removeCleanFile(t, dir)
+				}
 				write(t, []byte(c.checkpoint), dir, layout.HighWatermarkFile)
 				if c.redoFile != nil {
 					write(t, c.redoFile, dir, layout.RedoFile)
@@ -129,9 +140,7 @@ func TestAMarkerStandsInForADamagedFlag(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, _, _ := checked(t, "d", func(dir string) {
-				if err := os.Remove(filepath.Join(dir, layout.CleanFile)); err != nil {
-					t.Fatal(err)
-				}
+				removeCleanFile(t, dir)
 				write(t, []byte(c.checkpoint), dir, layout.HighWatermarkFile)
 				for _, file := range c.files {
 					write(t, nil, dir, file)
