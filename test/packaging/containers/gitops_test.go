@@ -107,7 +107,7 @@ func TestSecureDependencyServesItsApplication(t *testing.T) {
 	n.run("helm install shop $DIR/shop --wait")
 
 	const login = " --topic orders --command-config /client/client.properties"
-	n.run("seq 10 | kubectl exec -i shop -- barnabas console-producer" + login)
+	n.run("seq 10 | kubectl exec -i shop -- barnabas console-producer --property value.format=text" + login)
 	n.prints("kubectl exec shop -- barnabas console-consumer --group billing --from-beginning --max-messages 10 --commit-on-write"+login,
 		"total of 10 messages")
 	n.run("kubectl wait job --all --for condition=Complete --timeout 2m")
