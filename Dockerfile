@@ -1,5 +1,5 @@
 # The image of "make dist" for those who prefer docker build.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 RUN make install DESTDIR=/image PREFIX=/usr \

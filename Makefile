@@ -1,4 +1,4 @@
-# Needs Go 1.26 and make; the targets fetch everything else. "make help" prints this comment.
+# Needs Go 1.27 and make; the targets fetch everything else. "make help" prints this comment.
 #
 # Build and run
 #   make                  build bin/barnabas

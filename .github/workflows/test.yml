@@ -25,10 +25,10 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           # packaging/build needs a later patch release than go.mod names, and the runner may have cached an earlier one.
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - uses: actions/setup-node@v5
         if: matrix.target == 'check'
         with:
-          node-version: 22
+          node-version: 26
       - run: make ${{ matrix.target }}

@@ -46,8 +46,19 @@ func newAzure(s azureSettings, transport http.RoundTripper) (*azure, error) {
 		Transport: &http.Client{Transport: checkedTransport{transport, isFromAzure}, CheckRedirect: stay},
 		Retry:     policy.RetryOptions{MaxRetries: attempts - 1, RetryDelay: azureRetryDelay},
 		Telemetry: policy.TelemetryOptions{Disabled: true},
+
+		PerCallPolicies: []policy.Policy{azureVersion("2026-02-06")},
 	}})
 	return &azure{client, s.location}, err
+}
+
+// azureVersion replaces the library's version of the API, which can be newer than a server or emulator accepts.
+type azureVersion string
+
+// Do implements policy.Policy.
+func (v azureVersion) Do(r *policy.Request) (*http.Response, error) {
+	r.Raw().Header["x-ms-version"] = []string{string(v)} // in lower case, as the library sets it
+	return r.Next()
 }
 
 // wrap shortens the library's errors, which span many lines or quote a URL with its signature.

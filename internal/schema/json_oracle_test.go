@@ -2,6 +2,7 @@ package schema
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"math/rand/v2"
 	"regexp"
@@ -11,7 +12,6 @@ import (
 
 	"barnabas/test/support/testseed"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 

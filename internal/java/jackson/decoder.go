@@ -6,12 +6,11 @@ package jackson
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // lenient leaves repeated names and invalid UTF-8 to the caller. Jackson accepts the former, and also

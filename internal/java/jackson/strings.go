@@ -2,11 +2,10 @@ package jackson
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // ErrSurrogate is the error for a string that has no encoding in UTF-8.

@@ -3,9 +3,11 @@ package keystore
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha1"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -24,16 +26,26 @@ func jksPassword(password string) (latin1 []byte) {
 
 func loadJKS(data []byte, password string) (jks.KeyStore, error) {
 	store := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
-	switch err := store.Load(bytes.NewReader(data), jksPassword(password)); {
+	reader := bytes.NewReader(data)
+	switch err := store.Load(reader, jksPassword(password)); {
 	case err == nil:
 	case !strings.Contains(err.Error(), "invalid digest"):
 		return store, fmt.Errorf("%w: %w", ErrFormat, err)
 	case strings.ContainsFunc(password, func(r rune) bool { return r > unicode.MaxLatin1 }):
 		return store, errors.New("a JKS password with characters outside Latin-1 is not supported; convert the store with keytool -importkeystore -deststoretype PKCS12")
-	case password != "": // without one, Java skips the integrity check too
+	case password != "":
 		return store, ErrPassword
+	default: // without a password, Java skips the integrity check
+		entries := data[:len(data)-reader.Len()-sha1.Size]
+		return store, store.Load(bytes.NewReader(withEmptyPassword(entries)), nil)
 	}
 	return store, nil
+}
+
+// withEmptyPassword completes a store with the digest for no password, since the library always checks one.
+func withEmptyPassword(entries []byte) []byte {
+	digest := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), entries)) // the format's constant
+	return slices.Concat(entries, digest[:])
 }
 
 func (jksFormat) keyPairs(data []byte, s Store) (pairs []tls.Certificate, err error) {

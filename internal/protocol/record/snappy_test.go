@@ -54,7 +54,8 @@ func TestSnappyBlocksAreReadAsAStrictDecoderDoes(t *testing.T) {
 		case 0:
 			block = s2.EncodeSnappy(nil, raw)
 		case 1:
-			block = s2.EncodeBetter(nil, raw) // has repeats
+			//lint:ignore SA1019 the test needs the repeats of S2, which Snappy lacks
+			block = s2.EncodeBetter(nil, raw)
 		default: // short elements of any kind
 			for range rng.IntN(12) {
 				switch rng.IntN(4) {

@@ -109,7 +109,7 @@ func (k *Keys) fetch(ctx context.Context) (keys []jwkset.JWK, err error) {
 	}
 	for _, m := range set.Keys { // providers also publish keys for other purposes
 		public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: m.ALG, N: base64URL(m.N), E: base64URL(m.E), CRV: m.CRV, X: base64URL(m.X), Y: base64URL(m.Y)}
-		key, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
+		key, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKReadOptions{Validate: jwkset.JWKValidateOptions{SkipAll: true}})
 		if !verifies(m) {
 			continue
 		}
@@ -133,12 +133,12 @@ func base64URL(text string) string {
 
 // verifies reports whether the provider published a key for checking signatures.
 func verifies(m jwkset.JWKMarshal) bool {
-	return (m.USE == "" || m.USE == jwkset.UseSig) && (m.KEYOPS == nil || slices.Contains(m.KEYOPS, jwkset.KeyOpsVerify))
+	return (m.USE == "" || m.USE == jwkset.UseSig) && (m.KEYOPS == nil || slices.Contains(m.KEYOPS, jwkset.KeyOpVerify))
 }
 
 func (s *keySet) matching(id, algorithm string) (found jwt.VerificationKeySet) {
 	for _, key := range s.keys {
-		if m := key.Marshal(); (id == "" || m.KID == id) && (m.ALG == "" || string(m.ALG) == algorithm) {
+		if m := key.MarshalPublic(); (id == "" || m.KID == id) && (m.ALG == "" || string(m.ALG) == algorithm) {
 			found.Keys = append(found.Keys, key.Key())
 		}
 	}

@@ -23,7 +23,7 @@ func explainJSONRecord(line string, err error) error {
 	line = strings.TrimSpace(line)
 	_, isInvalid := errors.AsType[*json.SyntaxError](err)
 	mistyped, isMistyped := errors.AsType[*json.UnmarshalTypeError](err)
-	_, isBadBase64 := errors.AsType[base64.CorruptInputError](err)
+	badBase64, isBadBase64 := errors.AsType[base64.CorruptInputError](err)
 
 	// Only the first value of the line counts, as it did for err. Other JSON than an object has no fields.
 	var fields map[string]json.RawMessage
@@ -44,30 +44,21 @@ func explainJSONRecord(line string, err error) error {
 	case len(fields["records"]) > 0 && fields["records"][0] == '[':
 		return errors.New(`it has a list of "records", but each needs its own line; ` + convertWith(".records[]"))
 
-	case isMistyped && (mistyped.Field == "Partition" || mistyped.Field == "Offset"):
-		return fmt.Errorf("%q must be a whole number, without quotes", strings.ToLower(mistyped.Field))
-	case isMistyped && mistyped.Field == "Timestamp":
+	case isMistyped && (strings.EqualFold(mistyped.Field, "partition") || strings.EqualFold(mistyped.Field, "offset")):
+		return fmt.Errorf("%q must be a whole number within its range, without quotes", mistyped.Field)
+	case isMistyped && strings.EqualFold(mistyped.Field, "timestamp"):
 		return errors.New(`"timestamp" must be the milliseconds since 1970, without quotes; to drop it, ` + convertWith("del(.timestamp)"))
 	case isBadBase64:
-		return fmt.Errorf("keyBase64 or valueBase64 is not base64: %w", err)
+		return fmt.Errorf("keyBase64 or valueBase64 is not base64: %w", badBase64)
 	}
 
 	cause := strings.TrimPrefix(err.Error(), "json: ")
 	if isMistyped {
-		cause = fmt.Sprintf("%q cannot be a JSON %s", fieldName(mistyped.Field), mistyped.Value)
+		cause = fmt.Sprintf("%q cannot be a JSON %s", mistyped.Field, mistyped.Value)
 	}
 	if fields["value"] == nil && fields["valueBase64"] == nil {
 		return fmt.Errorf("it is no record such as %s (%s); to send each line as a value, leave out --input json", sampleRecord, cause)
 	}
 	return fmt.Errorf("%s; to keep only the key, the value and the headers, %s, or leave out --input json to send each line as a value",
 		cause, convertWith("{key, value, headers}"))
-}
-
-// fieldName returns how lines spell a field of jsonRecord, which the decoder names by its path in Go.
-func fieldName(path string) string {
-	name := path[strings.LastIndex(path, ".")+1:]
-	if name == "" {
-		return name
-	}
-	return strings.ToLower(name[:1]) + name[1:]
 }

@@ -36,7 +36,7 @@ func StartAzurite(t testing.TB) *Azurite {
 	port := FreePort(t)
 	// The library may speak a later version of the API than the emulator knows.
 	cmd := exec.Command("node", script, "--blobHost", "127.0.0.1", "--blobPort", port,
-		"--disableTelemetry", "--inMemoryPersistence", "--skipApiVersionCheck", "--silent")
+		"--disableTelemetry", "--inMemoryPersistence", "--silent")
 	cmd.Dir = t.TempDir()
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"),

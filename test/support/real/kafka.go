@@ -45,7 +45,8 @@ func QuickJava(heap string, args ...string) *exec.Cmd {
 // quickFlags make a short-lived JVM compile quickly, and skip the verification of its classes.
 func quickFlags(heap string) []string {
 	return []string{"-Xmx" + heap, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"}
+		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
+		"--enable-native-access=ALL-UNNAMED"} // the compression libraries would draw a warning
 }
 
 // QuickJVM is quickFlags, with the class archive of a Kafka release.

@@ -7,7 +7,7 @@ SOURCES := internal/ui/assets $(HERE)
 install: node_modules/.package-lock.json
 
 node_modules/.package-lock.json: package-lock.json
-	@command -v npm >/dev/null || { echo "checking the web UI needs Node.js 20.19 or later, with npm"; exit 1; }
+	@command -v npm >/dev/null || { echo "checking the web UI needs Node.js 26, with npm"; exit 1; }
 	npm ci --no-audit --no-fund --ignore-scripts
 
 check: install
