@@ -47,12 +47,14 @@ func newAzure(s azureSettings, transport http.RoundTripper) (*azure, error) {
 		Retry:     policy.RetryOptions{MaxRetries: attempts - 1, RetryDelay: azureRetryDelay},
 		Telemetry: policy.TelemetryOptions{Disabled: true},
 
-		PerCallPolicies: []policy.Policy{azureVersion("2026-02-06")},
+		PerCallPolicies: []policy.Policy{AzureAPIVersion},
 	}})
 	return &azure{client, s.location}, err
 }
 
-// azureVersion replaces the library's version of the API, which can be newer than a server or emulator accepts.
+// AzureAPIVersion replaces the library's version, which can be newer than a server or emulator accepts.
+const AzureAPIVersion azureVersion = "2026-02-06"
+
 type azureVersion string
 
 // Do implements policy.Policy.

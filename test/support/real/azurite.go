@@ -34,7 +34,6 @@ func StartAzurite(t testing.TB) *Azurite {
 	t.Helper()
 	script := need(t, "Azurite", filepath.Join(Cache(), "azurite", "node_modules", "azurite", "dist", "src", "blob", "main.js"))
 	port := FreePort(t)
-	// The library may speak a later version of the API than the emulator knows.
 	cmd := exec.Command("node", script, "--blobHost", "127.0.0.1", "--blobPort", port,
 		"--disableTelemetry", "--inMemoryPersistence", "--silent")
 	cmd.Dir = t.TempDir()
@@ -44,8 +43,10 @@ func StartAzurite(t testing.TB) *Azurite {
 		"APPLICATION_INSIGHTS_NO_STATSBEAT=true",
 	}
 	a := &Azurite{Process: Start(t, "azurite", cmd), t: t, endpoint: "http://127.0.0.1:" + port + "/" + azureAccount}
+	var options container.ClientOptions
+	options.PerCallPolicies = append(options.PerCallPolicies, bucket.AzureAPIVersion)
 	var err error
-	a.client, err = container.NewClientFromConnectionString(a.ConnectionString(), azureContainer, nil)
+	a.client, err = container.NewClientFromConnectionString(a.ConnectionString(), azureContainer, &options)
 	if err != nil {
 		t.Fatal(err)
 	}
