@@ -125,7 +125,7 @@ func TestReportsThatNeverStopChangingDoNotHoldBackTheView(t *testing.T) {
 		// Each read takes a tenth of an interval, and the other report changes meanwhile.
 		send := observer.requests.shut()
 		c.nodes[2].report(4)
-		for i := range int32(10) {
+		for i := range int32(20) { // the deadline and the whole read after it take ten or more
 			c.advance(testInterval / 10)
 			c.nodes[3-i%2].report(4)
 			next := observer.requests.shut()
