@@ -51,7 +51,7 @@ func (t *target) imageFiles() []file {
 
 func (t *target) image() (v1.Image, error) {
 	var content bytes.Buffer
-	compressed := gzip.NewWriter(&content)
+	compressed, _ := gzip.NewWriterLevel(&content, gzip.BestCompression) // only an invalid level fails
 	if err := errors.Join(t.writeTar(compressed, t.imageFiles()), compressed.Close()); err != nil {
 		return nil, err
 	}
