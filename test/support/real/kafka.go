@@ -70,6 +70,13 @@ func JavaWith(t testing.TB, jvm []string, version, class string, args ...string)
 	return exec.Command("java", slices.Concat(jvm, []string{Log4j(t), "-cp", classPath, class}, args)...)
 }
 
+// OnJava17 moves a command to that JVM. Kafka 2.8 needs it for SASL, whose Subject.getSubject later ones reject.
+// Only a test of the release tier may call it.
+func OnJava17(t testing.TB, cmd *exec.Cmd) {
+	t.Helper()
+	cmd.Path = need(t, "Java 17", filepath.Join(Cache(), "java-17", "lib", "jvm", "bin", "java"))
+}
+
 const log4jProperties = `log4j.rootLogger=INFO, E
 log4j.appender.E=org.apache.log4j.ConsoleAppender
 log4j.appender.E.Target=System.err

@@ -23,7 +23,11 @@ const (
 )
 
 func (s *site) launchKafka(version string, m *machine) {
-	s.launch(m, real.JavaWith(s.t, real.QuickJVM(version, "384m"), version, "kafka.Kafka", "server.properties"))
+	cmd := real.JavaWith(s.t, real.QuickJVM(version, "384m"), version, "kafka.Kafka", "server.properties")
+	if version == "2.8.2" {
+		real.OnJava17(s.t, cmd)
+	}
+	s.launch(m, cmd)
 }
 
 func (s *site) startKafka(version string, machines ...*machine) {
