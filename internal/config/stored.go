@@ -107,7 +107,7 @@ func (b *Broker) culprit(e *Error, perBroker, clusterWide map[string]string) (la
 }
 
 // Stored returns one layer of dynamic properties as found in ZooKeeper, with its
-// passwords decoded and without the keys that are invalid on their own.
+// passwords decoded and without the keys that are invalid on their own or as a team.
 // References to config providers are checked but stay in place.
 func (b *Broker) Stored(layer map[string]string, perBroker bool) (map[string]string, []Warning) {
 	var warnings []Warning
@@ -117,8 +117,14 @@ func (b *Broker) Stored(layer map[string]string, perBroker bool) (map[string]str
 		layer = maps.Clone(layer)
 	}
 	var p problems
-	checkDynamic(&p, b.resolveDynamic(layer, &p), perBroker)
+	resolved := b.resolveDynamic(layer, &p)
+	checkDynamic(&p, resolved, perBroker)
 	for _, e := range p.list {
+		delete(resolved, e.Key)
+	}
+
+	// A team that stayed here although it is ignored would fail the check of every later change.
+	for _, e := range append(p.list, dropInvalidTeams(resolved)...) {
 		warnings = append(warnings, ignored(e.Key, e))
 		delete(layer, e.Key)
 	}

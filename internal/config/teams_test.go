@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"strings"
 	"testing"
 )
@@ -87,5 +88,26 @@ func TestAnInvalidStoredTeamCancelsNoOther(t *testing.T) {
 	}
 	if len(warnings) != 4 {
 		t.Errorf("warnings = %v, want 4", warnings)
+	}
+}
+
+// A change is checked together with the stored keys, so one that is ignored must not be among them.
+func TestAnInvalidStoredTeamBlocksNoLaterChange(t *testing.T) {
+	const valid = "team.a.prefixes=a.;team.a.min.replicas=3;log.cleaner.threads=2"
+	base := check("").Config
+	for _, invalid := range []string{
+		"team.b.contact=x",
+		"team.b.contact=x;team.b.max.partitions=1",
+		"team.b.prefixes=b*;team.b.contact=x",
+		"team.b.prefixes=a.b;team.b.contact=x",
+		"team.default.prefixes=b.",
+	} {
+		kept, warnings := base.Stored(teamKeys(valid+";"+invalid), false)
+		if want := teamKeys(valid); !maps.Equal(kept, want) {
+			t.Errorf("keys beside %q = %v, want %v", invalid, kept, want)
+		}
+		if want := len(teamKeys(invalid)); len(warnings) != want {
+			t.Errorf("warnings of %q = %v, want %d", invalid, warnings, want)
+		}
 	}
 }
