@@ -202,9 +202,12 @@ var errZstd = errors.New("malformed zstd frame")
 
 const defaultGzipLevel = 6
 
+// maxZstdLevel leaves out the encoder's highest level, which is many times slower and keeps up to 100 MB for each encoder.
+const maxZstdLevel = zstd.SpeedBestCompression
+
 var (
-	gzipWriters [11]sync.Pool // by level + 1
-	zstdWriters [4]sync.Pool  // by the encoder's own four levels
+	gzipWriters [11]sync.Pool               // by level + 1
+	zstdWriters [maxZstdLevel + 1]sync.Pool // by the encoder's own level
 )
 
 // compress appends src, compressed, to dst. The magic is that of the entry.
@@ -265,12 +268,17 @@ func appendGzip(dst, src []byte, level int) ([]byte, error) {
 	return w.b, nil
 }
 
-func appendZstd(dst, src []byte, level int) ([]byte, error) {
+// zstdLevel returns the encoder's level for one of Kafka's.
+func zstdLevel(level int) zstd.EncoderLevel {
 	if level == DefaultLevel {
 		level = 3
 	}
-	l := zstd.EncoderLevelFromZstd(level)
-	pool := &zstdWriters[l-zstd.SpeedFastest]
+	return min(zstd.EncoderLevelFromZstd(level), maxZstdLevel)
+}
+
+func appendZstd(dst, src []byte, level int) ([]byte, error) {
+	l := zstdLevel(level)
+	pool := &zstdWriters[l]
 	z, ok := pool.Get().(*zstd.Encoder)
 	if !ok {
 		var err error

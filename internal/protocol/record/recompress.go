@@ -50,10 +50,7 @@ func newCompressor(out *sliceWriter, c Codec, level int) (io.WriteCloser, error)
 		}
 		return gzip.NewWriterLevel(out, level)
 	case Zstd:
-		if level == DefaultLevel {
-			level = 3
-		}
-		return zstd.NewWriter(out, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level)), zstd.WithEncoderConcurrency(1),
+		return zstd.NewWriter(out, zstd.WithEncoderLevel(zstdLevel(level)), zstd.WithEncoderConcurrency(1),
 			zstd.WithEncoderCRC(false), zstd.WithWindowSize(recompressChunk))
 	}
 	return &blockWriter{out: out, codec: c, level: level}, nil

@@ -97,3 +97,33 @@ func TestEachReportsAWrongCountInAStream(t *testing.T) {
 		}
 	}
 }
+
+//race:off compresses with the slowest encoders
+func TestEveryLevelThatATopicMayHaveCompresses(t *testing.T) {
+	text := []byte(strings.Repeat("a record's value ", 100))
+	levelsUpTo := map[Codec]int{Gzip: 9, LZ4: 17, Zstd: 22}
+	for c, highest := range levelsUpTo {
+		for level := -2; level <= highest; level++ {
+			whole, err := compress(nil, c, level, 2, text)
+			if err != nil {
+				t.Fatalf("%s at level %d: %v", c, level, err)
+			}
+
+			var streamed sliceWriter
+			w, err := newCompressor(&streamed, c, level)
+			if err != nil {
+				t.Fatalf("a stream of %s at level %d: %v", c, level, err)
+			}
+			_, err = w.Write(text)
+			if err = errors.Join(err, w.Close()); err != nil {
+				t.Fatalf("writing a stream of %s at level %d failed: %v", c, level, err)
+			}
+
+			for _, compressed := range [][]byte{whole, streamed.b} {
+				if got, err := new(scratch).decompress(c, 2, compressed, 0); err != nil || !bytes.Equal(got, text) {
+					t.Errorf("%s at level %d gave back %d bytes and the error %v, want the %d bytes", c, level, len(got), err, len(text))
+				}
+			}
+		}
+	}
+}
