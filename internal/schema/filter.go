@@ -109,7 +109,7 @@ func (f *Filter) Matches(key, value []byte) bool {
 		return false
 	}
 	fields := parseValue(value)
-	record := map[string]any{"key": parseValue(key), "value": fields}
+	record := map[string]any{"key": parseKey(key), "value": fields}
 	fails := func(c condition) bool { return !f.holds(c, fields, c.path) && !f.holds(c, record, c.path) }
 	f.tested = true
 	for _, c := range f.unseen {
@@ -118,7 +118,16 @@ func (f *Filter) Matches(key, value []byte) bool {
 	return slices.ContainsFunc(f.alternatives, func(all []condition) bool { return !slices.ContainsFunc(all, fails) })
 }
 
-// parseValue returns data as JSON, or else as a string. Bare digits are a string, as the key 1234 is.
+// parseKey is parseValue, except that bare digits are a string: the key 1234 is not the key 01234.
+func parseKey(data []byte) any {
+	v := parseValue(data)
+	if digits, ok := v.(json.Number); ok {
+		return string(digits)
+	}
+	return v
+}
+
+// parseValue returns data as JSON, or else as a string.
 func parseValue(data []byte) (v any) {
 	if data == nil || len(data) > maxOutput {
 		return nil
@@ -129,9 +138,6 @@ func parseValue(data []byte) (v any) {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	_ = d.Decode(&v) // it is valid
-	if digits, ok := v.(json.Number); ok {
-		return string(digits)
-	}
 	return v
 }
 

@@ -237,6 +237,19 @@ func TestATextFieldEqualsOnlyTheSameText(t *testing.T) {
 	}
 }
 
+func TestAValueThatIsABareNumberEqualsItsOtherSpellings(t *testing.T) {
+	spellings := []string{"20", "20.0", "2e1"}
+	for _, stored := range spellings {
+		for _, sought := range spellings {
+			for filter, want := range map[string]bool{"value = " + sought: true, "value != " + sought: false} {
+				if got := NewFilter(filter, false).Matches(nil, []byte(stored)); got != want {
+					t.Errorf("filter %s on the value %s: matches = %t, want %t", filter, stored, got, want)
+				}
+			}
+		}
+	}
+}
+
 func TestAServerErrorLeadsToTheNextAddress(t *testing.T) {
 	serving := func(status int, body string) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
