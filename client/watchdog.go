@@ -109,7 +109,7 @@ func (w *watchdog) timeoutError(timeout time.Duration) error {
 	if cause := w.cause.Load(); cause != nil {
 		return fmt.Errorf("no record was acknowledged for %v: %w", timeout, *cause)
 	}
-	return fmt.Errorf("no record was acknowledged for %v", timeout)
+	return fmt.Errorf("%w for %v", delivery.ErrUnacknowledged, timeout)
 }
 
 func (w *watchdog) failQueue(err error) {

@@ -2,10 +2,14 @@
 package delivery
 
 import (
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
+
+// ErrUnacknowledged fails the records after a Policy's timeout, if the topic's metadata shows no cause.
+var ErrUnacknowledged = errors.New("no record was acknowledged")
 
 // Policy makes a producer of one topic behave as a command needs: it is idempotent where its
 // settings and the broker allow that, and it has no limit on retries and no delivery timeout

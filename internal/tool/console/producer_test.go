@@ -1,9 +1,14 @@
 package console
 
 import (
+	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
+
+	"barnabas/internal/config/delivery"
+	"barnabas/internal/tool/cli"
 )
 
 func TestTheDefaultTimeoutsYieldToTheSettings(t *testing.T) {
@@ -27,6 +32,17 @@ func TestTheDefaultTimeoutsYieldToTheSettings(t *testing.T) {
 		got := consolePolicy(props, false)
 		if got.Timeout != tc.timeout || got.TopicTimeout != tc.topicTimeout {
 			t.Errorf("with %s=%s: timeouts = %v and %v, want %v and %v", tc.name, tc.value, got.Timeout, got.TopicTimeout, tc.timeout, tc.topicTimeout)
+		}
+	}
+}
+
+func TestATimeoutWithoutACauseSaysHowToFindIt(t *testing.T) {
+	s := &sender{c: &cli.Call{Args: &cli.Args{}, Script: true}, topic: "hooks"}
+	err := s.explain(sendResult{line: 1, err: fmt.Errorf("%w for 1m0s", delivery.ErrUnacknowledged)})
+
+	for _, want := range []string{"no record was acknowledged for 1m0s", "barnabas why --topic hooks"} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("error = %v, want one with %q", err, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/client"
+	"barnabas/internal/config/delivery"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
@@ -204,6 +205,8 @@ func (s *sender) explain(failure sendResult) error {
 		return cli.Errorf("%s is too large for %s of topic %s. Set batch.size below that in --command-config.", subject, limit, s.topic)
 	case errors.Is(err, kerr.InvalidRecord):
 		return cli.Wrapf(err, "%s failed: %s On a compacted topic, each record needs a key.", subject, cli.ErrorText(err))
+	case errors.Is(err, delivery.ErrUnacknowledged): // only the leader knows why it asks for retries, as for an unusable schema
+		return cli.Wrapf(err, "%s failed: %s. To find the cause:\n  %s", subject, err, s.c.Suggest("why", "--topic", s.topic))
 	case errors.Is(err, context.Canceled), errors.Is(err, client.ErrClosed):
 		return cli.Errorf("No broker acknowledged a record for %v after the signal.", cli.ShutdownTimeout)
 	default:
