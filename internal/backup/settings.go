@@ -19,7 +19,7 @@ const (
 // Settings give access to the backups in one store.
 type Settings struct {
 	Store    bucket.Store
-	Location string // for messages
+	Location string // may differ between brokers that share a store
 	Secret   string
 
 	// KeyIterations lets tests derive keys cheaply. No property sets it, and 0 is the count of the stored format.

@@ -92,7 +92,7 @@ func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadRespo
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	w := &chunkWriter{store: store, fail: fail}
-	w.verify = func() error { return s.verify(ctx, w.store) }
+	w.verify = func() error { return s.verifyForUpload(ctx, w.store, r) }
 
 	response := s.readChunks(ctx, r, w)
 

@@ -94,7 +94,7 @@ func (s *Service) uploadSmall(ctx context.Context, r uploadRequest) (*uploadResp
 
 // writeChunks checks the store's mark, and stores the chunks as a pack. A single chunk becomes an object of its own.
 func (s *Service) writeChunks(ctx context.Context, store *keyedStore, q packRequest, chunks []loaded) error {
-	if err := s.verify(ctx, store); err != nil {
+	if err := s.verifyForUpload(ctx, store, q.Partitions[0]); err != nil {
 		return err
 	}
 
