@@ -10,8 +10,15 @@ var errOtherStore = errors.New("is not the controller's")
 
 // controllerStore tells a leader to which store the controller writes a round's snapshot.
 type controllerStore struct {
-	Location string
-	Newest   int64 // the number of its newest snapshot, or 0
+	Address string
+	Newest  int64 // the number of its newest snapshot, or 0
+}
+
+// roundStore is the store of one round. The number alone is not enough: the next controller uses that of an
+// interrupted round again, and may have another store.
+type roundStore struct {
+	seq int64
+	controllerStore
 }
 
 // verifyForUpload checks that the chunks of a request would reach the controller's store (invariant 20). The mark does
@@ -21,12 +28,12 @@ func (s *Service) verifyForUpload(ctx context.Context, store *keyedStore, r uplo
 		return err
 	}
 
-	own, wanted := s.o.Settings.Location, r.Store.Location
-	if wanted == "" || wanted == own || s.sameStoreIn.Load() == r.Seq {
+	own, wanted := s.o.Settings.Address, roundStore{r.Seq, r.Store}
+	if known := s.sameStore.Load(); wanted.Address == "" || wanted.Address == own || known != nil && *known == wanted {
 		return nil
 	}
 
-	// Brokers may mount one directory at different paths. A snapshot's number is used in only one store.
+	// Brokers may reach one store by different paths or endpoints. A snapshot's number is used in only one store.
 	all, err := listSnapshots(ctx, store)
 	if err != nil {
 		return err
@@ -35,10 +42,10 @@ func (s *Service) verifyForUpload(ctx context.Context, store *keyedStore, r uplo
 	if len(all) > 0 {
 		newest = all[len(all)-1].seq
 	}
-	if newest != r.Store.Newest {
-		return fmt.Errorf("its store %s %w, %s; give every broker the same store", own, errOtherStore, wanted)
+	if newest != wanted.Newest {
+		return fmt.Errorf("its store %s %w, %s; give every broker the same store", own, errOtherStore, wanted.Address)
 	}
 
-	s.sameStoreIn.Store(r.Seq)
+	s.sameStore.Store(&wanted)
 	return nil
 }

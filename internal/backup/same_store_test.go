@@ -13,7 +13,7 @@ func TestALeaderUploadsOnlyToTheControllersStore(t *testing.T) {
 		controller controllerStore
 		want       error
 	}{
-		"the same location":            {[]int64{4}, controllerStore{"memory", 5}, nil},
+		"the same address":             {[]int64{4}, controllerStore{"memory", 5}, nil},
 		"a controller that names none": {[]int64{4}, controllerStore{}, nil},
 		"another path":                 {[]int64{4, 5}, controllerStore{"other", 5}, nil},
 		"another path to a new store":  {nil, controllerStore{"other", 0}, nil},
@@ -22,19 +22,52 @@ func TestALeaderUploadsOnlyToTheControllersStore(t *testing.T) {
 		"the original of a copy":       {[]int64{4, 5}, controllerStore{"other", 4}, errOtherStore},
 		"a store that is only marked":  {nil, controllerStore{"other", 5}, errOtherStore},
 	} {
-		store := newStore(t)
-		a, err := store.open("b")
-		must(t, err)
-		must(t, bucket.Mark(t.Context(), a.store, "cluster"))
-		for _, seq := range c.own {
-			must(t, a.write(t.Context(), cutSnapshot(seq)))
-		}
-
-		s := &Service{o: Options{ClusterID: "cluster", Destination: Destination{Settings: store.Settings}}}
+		verify := leaderWithSnapshots(t, c.own...)
 		for range 2 { // a rejection must not be remembered as a success
-			if err := s.verifyForUpload(t.Context(), a.store, uploadRequest{Seq: 6, Store: c.controller}); !errors.Is(err, c.want) {
+			if err := verify(c.controller); !errors.Is(err, c.want) {
 				t.Errorf("%s: error = %v, want %v", name, err, c.want)
 			}
 		}
+	}
+}
+
+func TestALeaderChecksTheStoreOfTheNextControllerInTheSameRound(t *testing.T) {
+	verify := leaderWithSnapshots(t, 5)
+	must(t, verify(controllerStore{"another path", 5}))
+	if err := verify(controllerStore{"a new store", 0}); !errors.Is(err, errOtherStore) {
+		t.Errorf("error = %v, want %v", err, errOtherStore)
+	}
+}
+
+func TestBucketsOfOneNameOnTwoServersHaveDifferentAddresses(t *testing.T) {
+	addressAt := func(endpoint string) string {
+		properties := map[string]string{
+			secretProperty: "0123456789abcdef", "backup.storage.s3.bucket.name": "backups", "backup.storage.s3.endpoint.url": endpoint,
+			"backup.storage.aws.access.key.id": "id", "backup.storage.aws.secret.access.key": "key",
+		}
+		settings, err := ParseSettings(func(name string) string { return properties[name] })
+		must(t, err)
+		return settings.Address
+	}
+
+	if first, second := addressAt("http://127.0.0.1:1"), addressAt("http://127.0.0.1:2"); first == second {
+		t.Errorf("both addresses = %q, want different ones", first)
+	}
+}
+
+// leaderWithSnapshots returns the check of a leader at the address "memory", for the requests of round 6.
+func leaderWithSnapshots(t *testing.T, numbers ...int64) func(controllerStore) error {
+	store := newStore(t)
+	store.Address = "memory"
+	a, err := store.open("b")
+	must(t, err)
+	must(t, bucket.Mark(t.Context(), a.store, "cluster"))
+	for _, seq := range numbers {
+		must(t, a.write(t.Context(), cutSnapshot(seq)))
+	}
+
+	s := &Service{o: Options{ClusterID: "cluster", Destination: Destination{Settings: store.Settings}}}
+	return func(c controllerStore) error {
+		return s.verifyForUpload(t.Context(), a.store, uploadRequest{Seq: 6, Store: c})
 	}
 }

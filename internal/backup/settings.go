@@ -19,7 +19,8 @@ const (
 // Settings give access to the backups in one store.
 type Settings struct {
 	Store    bucket.Store
-	Location string // may differ between brokers that share a store
+	Location string // for messages
+	Address  string // brokers with equal ones have the same store, and others may
 	Secret   string
 
 	// KeyIterations lets tests derive keys cheaply. No property sets it, and 0 is the count of the stored format.
@@ -40,5 +41,5 @@ func ParseSettings(get func(name string) string) (*Settings, error) {
 		return nil, fmt.Errorf("%s must have at least %d characters, %s", secretProperty, minSecretBytes, secretAdvice)
 	}
 	store, err := where.Open(storeName)
-	return &Settings{Store: bucket.OptionalConditions(store), Location: where.String(), Secret: secret}, err
+	return &Settings{Store: bucket.OptionalConditions(store), Location: where.String(), Address: where.Address(), Secret: secret}, err
 }
