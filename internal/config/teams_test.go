@@ -99,7 +99,6 @@ func TestAnInvalidStoredTeamBlocksNoLaterChange(t *testing.T) {
 		"team.b.contact=x",
 		"team.b.contact=x;team.b.max.partitions=1",
 		"team.b.prefixes=b*;team.b.contact=x",
-		"team.b.prefixes=a.b;team.b.contact=x",
 		"team.default.prefixes=b.",
 	} {
 		kept, warnings := base.Stored(teamKeys(valid+";"+invalid), false)
@@ -109,5 +108,12 @@ func TestAnInvalidStoredTeamBlocksNoLaterChange(t *testing.T) {
 		if want := len(teamKeys(invalid)); len(warnings) != want {
 			t.Errorf("warnings of %q = %v, want %d", invalid, warnings, want)
 		}
+	}
+}
+
+func TestAStoredPrefixThatOverlapsErasesNoTeam(t *testing.T) {
+	stored := teamKeys("team.shop.prefixes=shop.;team.shop.min.replicas=3;team.a.prefixes=s")
+	if kept, _ := check("").Config.Stored(stored, false); !maps.Equal(kept, stored) {
+		t.Errorf("keys = %v, want %v", kept, stored)
 	}
 }
