@@ -13,6 +13,7 @@ import (
 	"errors"
 	"log"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"time"
@@ -62,6 +63,8 @@ func Start(listener net.Listener, o Options) *Server {
 		IdleTimeout:       o.IdleTimeout,
 		MaxHeaderBytes:    o.MaxHeaderBytes,
 		Protocols:         new(http.Protocols),
+
+		MaxHeaderValueCount: math.MaxInt32, // MaxHeaderBytes bounds them
 	}
 
 	// The streams of HTTP/2 would escape the limit on connections.

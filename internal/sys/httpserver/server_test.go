@@ -44,6 +44,26 @@ func status(address string) int {
 	return response.StatusCode
 }
 
+func TestOnlyItsSizeLimitsAHeader(t *testing.T) {
+	_, address, _ := start(t, func(http.ResponseWriter, *http.Request) {})
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range http.DefaultMaxHeaderValueCount + 1 {
+		request.Header.Add("Tag", "a")
+	}
+
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("status = %d, want 200", response.StatusCode)
+	}
+}
+
 func TestAPanicIsLoggedAsAnError(t *testing.T) {
 	_, address, logged := start(t, func(http.ResponseWriter, *http.Request) { panic("the cause") })
 	if got := status(address); got != 0 {
