@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/operation/configs"
 	batches "barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service/clients"
@@ -302,7 +303,11 @@ func TestAKafkaBrokerWithoutValidationIsNamed(t *testing.T) {
 	c.AddKafka(3, "3.9.1", fixture.InDir(third.Dir))
 	c.Await("status", "schema-validation-off", "brokers [3] run Kafka")
 	c.Await("status", "topic alone asks for schema validation")
-	c.Via(c.Node(1)).Fails("configs set --topic orders schema.validation.level=payload", "Brokers [3] would store any record")
+
+	// A command would ask any broker, and Kafka rejects the change in its own words.
+	stricter := configs.Change{Set: map[string]string{"schema.validation.level": "payload"}}
+	err := configs.Alter(c.Context(), c.Client().SeedBrokers()[0], configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: "orders"}, stricter, false)
+	fixture.Contains(t, fmt.Sprint(err), "Brokers [3] would store any record")
 	c.Via(c.Node(1)).Run("configs set --topic orders confluent.value.schema.validation=false")
 
 	for _, topic := range []string{"orders", "alone"} {
