@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,11 +30,11 @@ func (s *Service) verifyForUpload(ctx context.Context, store *keyedStore, r uplo
 	}
 
 	own, wanted := s.o.Settings.Address, roundStore{r.Seq, r.Store}
-	if known := s.sameStore.Load(); wanted.Address == "" || wanted.Address == own || known != nil && *known == wanted {
+	isSealed := r.Fingerprint != ""
+	if known := s.sameStore.Load(); isSealed && wanted.Address == own || known != nil && *known == wanted {
 		return nil
 	}
 
-	// Brokers may reach one store by different paths or endpoints. A snapshot's number is used in only one store.
 	all, err := listSnapshots(ctx, store)
 	if err != nil {
 		return err
@@ -42,8 +43,21 @@ func (s *Service) verifyForUpload(ctx context.Context, store *keyedStore, r uplo
 	if len(all) > 0 {
 		newest = all[len(all)-1].seq
 	}
-	if newest != wanted.Newest {
+
+	switch {
+	case isSealed && newest != wanted.Newest: // brokers may reach one store by different addresses
 		return fmt.Errorf("its store %s %w, %s; give every broker the same store", own, errOtherStore, wanted.Address)
+
+	case !isSealed && newest > 0:
+		// Such a request names no store. But no controller continues a sealed backup in clear, so one that has been
+		// rolled back is writing to another.
+		head, err := readHead(ctx, store, newest)
+		if err != nil {
+			return err
+		}
+		if bytes.HasPrefix(head, []byte{sealedVersion}) {
+			return fmt.Errorf("its store %s %w, which is not encrypted; finish the rollback", own, errOtherStore)
+		}
 	}
 
 	s.sameStore.Store(&wanted)

@@ -8,10 +8,22 @@ import (
 	"testing"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
 )
 
 func TestALeaderThatStillHasTheFormerStoreConfirmsNoRecords(t *testing.T) {
 	t.Parallel()
+	moveBackup(t, "")
+}
+
+func TestALeaderThatHasYetToBeRolledBackConfirmsNoRecords(t *testing.T) {
+	t.Parallel()
+	_, released := real.ReleaseAt(t, real.PreviousRelease)
+	moveBackup(t, released)
+}
+
+// moveBackup restarts the nodes with a new prefix and a binary, and a partition's leader last.
+func moveBackup(t *testing.T, binary string) {
 	root := t.TempDir()
 	store := []string{secret, "backup.storage.root=" + root}
 	c := &upgrading{Cluster: fixture.Start(t, 3, fixture.With(small(store...)...))}
@@ -23,7 +35,7 @@ func TestALeaderThatStillHasTheFormerStoreConfirmsNoRecords(t *testing.T) {
 	const moved = "backup.key.prefix=moved/"
 	for _, n := range c.Nodes[:2] {
 		n.Properties = append(n.Properties, moved)
-		c.restart(n, "")
+		c.restart(n, binary)
 	}
 
 	// One of those two is then the controller.
@@ -37,7 +49,7 @@ func TestALeaderThatStillHasTheFormerStoreConfirmsNoRecords(t *testing.T) {
 	mount := filepath.Join(t.TempDir(), "mount")
 	fixture.Check(t, os.Symlink(root, mount))
 	behind.Properties = append(behind.Properties, moved, "backup.storage.root="+mount)
-	c.restart(behind, "")
+	c.restart(behind, binary)
 	c.Await("backup now", "complete up to")
 
 	c.Succeeds("backup verify --from "+fixture.PropertiesFile(t, append(store, moved)...), "is intact")
