@@ -115,7 +115,8 @@ func TestDumpLogOfDamagedFiles(t *testing.T) {
 			}
 			return trimmed(out.String()), trimmed(errs.String())
 		}
-		wantOut, wantErr := run(real.Java(t, "3.9.1", "kafka.tools.DumpLogSegments", args...))
+		quietly := []string{"--sun-misc-unsafe-memory-access=allow", "--"} // unmapping an index would draw a warning
+		wantOut, wantErr := run(real.Java(t, "3.9.1", "kafka.tools.DumpLogSegments", append(quietly, args...)...))
 		out, errs := run(exec.Command(real.Binary(t), append([]string{"dump-log"}, args...)...))
 		if out != wantOut {
 			t.Errorf("%s\nKafka's script writes\n%sours\n%s", flags, wantOut, out)
