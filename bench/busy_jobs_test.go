@@ -143,6 +143,7 @@ func (b *busyRun) restore() {
 	w := newSteadyWriter(c, busyTopic, 1, 0)
 	w.fill(func(int) int { return b.scaled(1500e6) })
 	c.Run("backup now")
+	original := fileBytes(c.Dirs()[0], busyTopic+"-0", "*.log")
 
 	smallestReplica := func() float64 {
 		smallest := math.Inf(1)
@@ -158,7 +159,7 @@ func (b *busyRun) restore() {
 	b.profile(10 * time.Second)
 	before := smallestReplica()
 	began := time.Now()
-	_, done := b.watch(fullDuration, func(time.Duration) bool { return smallestReplica() >= w.written() })
+	_, done := b.watch(fullDuration, func(time.Duration) bool { return smallestReplica() >= original })
 	rate := (smallestReplica() - before) / time.Since(began).Seconds()
 
 	b.printf("%.0f MB at %.0f MB/s, beginning after %.1f s", smallestReplica()/1e6, rate/1e6, delay.Seconds())
