@@ -21,7 +21,7 @@ import (
 )
 
 // version is the release, which the Makefile reads here. The linker sets commit.
-var version, commit = "0.13.0", ""
+var version, commit = "0.14.0", ""
 
 // revision returns the commit, also for a plain "go build" in a clone.
 func revision() string {

@@ -214,7 +214,7 @@ topics: [{name: shop.fine, partitions: 1}, {name: shop.wide, partitions: 2}]`), 
 
 func TestABrokerThatWouldIgnoreATeamGetsNone(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1, fixture.OfRelease(real.PreviousRelease))
+	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_12))
 	c.Fails("apply "+file(t, "teams: [{name: shop}]"), "0.13.0 or later on every broker", "Nothing was changed.")
 }
 
