@@ -34,9 +34,9 @@ func upgradeByAFullStop(c *fixture.Cluster, running ...*fixture.Node) {
 //
 //problem:causes release-too-old needs brokers of an earlier release
 func TestAnOldClusterIsToldToStopAndOpensWholeAfterwards(t *testing.T) {
-	commits := []string{real.Release0_3, real.Release0_11}
+	commits := []string{real.Release0_3, real.Release0_12}
 	if load.EveryVariant() {
-		commits = real.Releases[slices.Index(real.Releases, real.Release0_3):slices.Index(real.Releases, real.Release0_12)]
+		commits = real.Releases[slices.Index(real.Releases, real.Release0_3):slices.Index(real.Releases, real.PreviousRelease)]
 	}
 
 	for _, commit := range commits {
@@ -48,7 +48,7 @@ func TestAnOldClusterIsToldToStopAndOpensWholeAfterwards(t *testing.T) {
 			c.Produce("orders", "a=1", "b=2")
 			c.Commit("readers", "orders", 0, 1)
 
-			advice := []string{"run a release before 0.12.0", "Upgrade every node to 0.12.0 first", "Or stop every node"}
+			advice := []string{"run a release before 0.13.0", "Upgrade every node to 0.13.0 first", "Or stop every node"}
 			c.Exits(2, "status", advice...) // which the chart's hook runs
 			c.Exits(2, "status --output json", "release-too-old", "brokers [1 2 3]")
 			output, err := checkCluster(t, c.Node(1))

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +30,6 @@ import (
 const (
 	ordersTopic      = "shop.orders"
 	ordersPartitions = 24 // whose fsyncs overlap, so that each node creates a redo file
-	rollbackPrefix   = "backup.key.prefix=after-rollback/"
 )
 
 // The steps are those of docs/operate/upgrade.md. The bank has the transactions, a plain producer and the queue.
@@ -44,13 +42,11 @@ func TestNothingIsLostThroughAnUpgradeAndRollbackOfASecureCluster(t *testing.T) 
 	}
 	c.declareTeam()
 	c.writeThroughRedo(c.Nodes...)
-	c.awaitSealedBackup()
-	beforeRollback := slices.Clone(c.orders)
+	c.Await("backup now", "complete up to")
+	c.crashAndRecoverANode()
 
-	c.prepareRollback()
 	for _, n := range c.controllerLast() {
 		c.writeThroughRedo(n)
-		n.Properties = append(n.Properties, rollbackPrefix)
 		c.replace(n, c.released)
 	}
 
@@ -62,15 +58,11 @@ func TestNothingIsLostThroughAnUpgradeAndRollbackOfASecureCluster(t *testing.T) 
 	c.Await("backup now", "complete up to")
 	c.Destroy(c.Nodes...)
 
-	restored := c.restore(c.released, rollbackPrefix)
-	fixture.Equal(t, c.readOrders(restored.User), c.orders...)
-	must(t, c.bank.Check(t.Context(), restored.ForBank()).Err())
-
-	// The first backup ends at some moment of the rollback.
-	restored = c.restore(real.Binary(t))
-	orders := c.readOrders(restored.User)
-	fixture.Equal(t, orders, c.orders[:max(len(orders), len(beforeRollback))]...)
-	must(t, c.bank.Check(t.Context(), restored.ForBank()).Without(bank.Lost).Err())
+	for _, program := range []string{c.released, real.Binary(t)} {
+		restored := c.restore(program)
+		fixture.Equal(t, c.readOrders(restored.User), c.orders...)
+		must(t, c.bank.Check(t.Context(), restored.ForBank()).Err())
+	}
 }
 
 // busyCluster is three nodes from a release's barnabas init, with a backup, on which the bank is at work.
@@ -81,16 +73,15 @@ type busyCluster struct {
 	bank     *bank.Bank
 	work     *bank.Run
 
-	backupRoot string
-	backup     []string // its properties
+	backup []string // its properties
 
 	producer *kgo.Client // of the orders
 	orders   []string    // of each partition, as Read returns them
 }
 
 func startBusyCluster(t *testing.T, commit string) *busyCluster {
-	c := &busyCluster{t: t, bank: bank.New(bank.Options{Sink: true}), backupRoot: t.TempDir()}
-	c.backup = []string{"backup.encryption.secret=0123456789abcdef", "backup.storage.root=" + c.backupRoot}
+	c := &busyCluster{t: t, bank: bank.New(bank.Options{Sink: true})}
+	c.backup = []string{"backup.encryption.secret=0123456789abcdef", "backup.storage.root=" + t.TempDir()}
 	_, c.released = real.ReleaseAt(t, commit)
 	c.Secured = fixture.NewSecuredBy(t, c.released, 3, nil, fixture.OfRelease(commit), fixture.With(c.backup...))
 	c.Start(c.Nodes...)
@@ -211,42 +202,21 @@ func (c *busyCluster) declareTeam() {
 	c.producer = application.Client()
 }
 
-// awaitSealedBackup returns once the backup has every order, and is in the format that the previous release cannot continue.
-func (c *busyCluster) awaitSealedBackup() {
-	real.Until(c.t, time.Minute, "a snapshot of version 2", func() bool {
-		c.writeOrder()
-		c.Await("backup now", "complete up to")
-		snapshots, _ := filepath.Glob(filepath.Join(c.backupRoot, "barnabas-backup/*/snapshots/*"))
-		return slices.ContainsFunc(snapshots, func(file string) bool {
-			data, _ := os.ReadFile(file)
-			return len(data) > 0 && data[0] == 2
-		})
-	})
-}
-
-// prepareRollback takes the steps that come before the first node goes back.
-func (c *busyCluster) prepareRollback() {
+func (c *busyCluster) crashAndRecoverANode() {
 	crashed := c.controllerLast()[0]
 	crashed.Kill()
 	c.awaitProgress()
 	c.Start(crashed)
 	fixture.Contains(c.t, crashed.Output(), "replayed the redo file")
-
-	real.Run(c.t, time.Minute, exec.Command(real.Binary(c.t), "init", "--out", c.Out, "--fsync"))
-	c.Copy("server.properties", c.Nodes...)
-
-	keys := regexp.MustCompile(`team\.shop\.[a-z.]+`).FindAllString(c.Run("configs describe --broker-defaults"), -1)
-	slices.Sort(keys)
-	c.Run("configs alter --broker-defaults --delete-config " + strings.Join(slices.Compact(keys), ","))
 }
 
 // restore returns a new node of a binary, on which the backup has been restored.
-func (c *busyCluster) restore(program string, properties ...string) *fixture.Cluster {
+func (c *busyCluster) restore(program string) *fixture.Cluster {
 	restored := fixture.New(c.t, 1)
 	restored.Node(1).Binary = program
 	restored.Start(restored.Nodes...)
 
-	store := fixture.PropertiesFile(c.t, slices.Concat(c.backup, properties)...)
+	store := fixture.PropertiesFile(c.t, c.backup...)
 	restored.Succeeds("restore --from "+store, "It is a consistent cut")
 	return restored
 }
