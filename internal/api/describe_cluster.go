@@ -1,12 +1,9 @@
 package api
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 
 	"barnabas/internal/protocol/command"
-	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -79,37 +76,5 @@ func handleDescribeCluster(b *Broker, q *Request) {
 			r.UnknownTags.Set(tag, []byte(b.Registry.URL()))
 		}
 	})
-
-	if topic, asked := asksWhy(&in.UnknownTags); asked {
-		// The reasons name log directories, which DescribeLogDirs protects. An insider gets them without those.
-		caller := b.caller(q)
-		caller.Confined = b.lacksAccess(q, command.Describe) && caller.IsInsider(topic)
-		if !caller.Confined && !b.allowsCluster(q, acl.Describe) {
-			reject(wire.ClusterAuthorizationFailed, explain(wire.ClusterAuthorizationFailed))
-			return
-		}
-		if !b.allows(q, acl.Describe, acl.Topic, topic) {
-			reject(wire.TopicAuthorizationFailed, explain(wire.TopicAuthorizationFailed))
-			return
-		}
-		b.background(q, func(ctx context.Context) {
-			reasons, _ := json.Marshal(b.Explainer.Topic(ctx, caller, topic)) // of strings
-			r.UnknownTags.Set(wire.ExtensionTag, reasons)
-			q.Reply(r)
-		})
-		return
-	}
 	q.Reply(r)
-}
-
-// asksWhy reads how 0.12.0 sends adminreq.WhyCommand: the topic, in a tagged field of
-// DescribeCluster. The response then has the same field with the reasons, a JSON list
-// of strings.
-func asksWhy(tags *kmsg.Tags) (topic string, asked bool) {
-	tags.Each(func(tag uint32, value []byte) {
-		if tag == wire.ExtensionTag && topicname.WhyInvalid(string(value)) == "" {
-			topic, asked = string(value), true
-		}
-	})
-	return topic, asked
 }

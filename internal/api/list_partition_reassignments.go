@@ -19,7 +19,7 @@ var _ = register(API{
 
 func handleListPartitionReassignments(b *Broker, q *Request) {
 	in := kmsg.NewPtrListPartitionReassignmentsRequest()
-	if !q.Decode(in) || b.asksBalance(q, &in.UnknownTags) {
+	if !q.Decode(in) {
 		return
 	}
 	b.background(q, func(ctx context.Context) {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/protocol/adminreq"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
@@ -232,10 +235,9 @@ func (c *cluster) why(topic string) (reasons string) {
 		if b == nil {
 			continue
 		}
-		request := kmsg.NewPtrDescribeClusterRequest()
-		request.UnknownTags.Set(wire.ExtensionTag, []byte(topic))
-		if r, err := request.RequestWith(c.t.Context(), client.SeedBrokers()[i]); err == nil {
-			r.UnknownTags.Each(func(_ uint32, value []byte) { reasons += string(value) })
+		var own []string
+		if command.Call(c.t.Context(), client.SeedBrokers()[i].Request, adminreq.WhyCommand, topic, &own) == nil {
+			reasons += fmt.Sprintln(own)
 		}
 	}
 	return reasons

@@ -16,7 +16,7 @@
 // # Locks
 //
 // Manager.mu serializes updates and is held while files are read. Settings are
-// immutable and swapped atomically. Credentials, Tokens and renameLog each lock their
+// immutable and swapped atomically. Credentials and Tokens each lock their
 // own maps. A Session belongs to the goroutine that reads its connection.
 //
 // # Invariants

@@ -24,9 +24,6 @@ func (b *builder) gssapi(l login) func() exchange {
 		b.checkOwnKerberosName(rules, e.Options["principal"], a.DefaultRealm)
 	}
 
-	for i := range rules {
-		rules[i].renames = &b.m.renames
-	}
 	return func() exchange { return gssapiExchange{a.Start(), rules, a.DefaultRealm} }
 }
 

@@ -64,9 +64,6 @@ func (l *Listener) loadTLS(b *builder) {
 		return
 	}
 
-	for i := range t.rules {
-		t.rules[i].renames = &b.m.renames
-	}
 	l.tls.Store(t)
 	l.rejected.Store(nil)
 }

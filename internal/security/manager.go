@@ -37,7 +37,6 @@ type Manager struct {
 	o         Options
 	replays   kerberos.ReplayCache
 	logins    oauth.Logins
-	renames   renameLog
 	listeners atomic.Pointer[map[string]*Listener] // by name; replaced by Update
 	updated   wakeup.Signal                        // tells RefreshKeys that the listeners have changed
 
@@ -57,7 +56,6 @@ func NewManager(o Options) *Manager {
 	}
 
 	m := &Manager{Users: NewCredentials(), Tokens: new(Tokens), o: o, updated: wakeup.NewSignal()}
-	m.renames.log = o.Logger
 	m.listeners.Store(&map[string]*Listener{})
 	return m
 }

@@ -3,7 +3,6 @@ package security
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"regexp"
 	"strconv"
 	"strings"
@@ -24,8 +23,6 @@ type rewrite struct {
 	replacer   *javaregex.Replacer
 	count      int    // of replacements; -1 is all
 	letterCase string // "L", "U" or ""
-
-	renames *renameLog // nil until the rule serves logins
 }
 
 func (r rewrite) apply(name string) (result string, matched bool, err error) {
@@ -43,49 +40,13 @@ func (r rewrite) apply(name string) (result string, matched bool, err error) {
 }
 
 func (r rewrite) changeCase(name string) string {
-	var changed, previous string
 	switch r.letterCase {
 	case "L":
-		changed, previous = javaLower(name), strings.ToLower(name)
+		return javaLower(name)
 	case "U":
-		changed, previous = javaUpper(name), strings.ToUpper(name)
+		return javaUpper(name)
 	default:
 		return name
-	}
-
-	if changed != previous && r.renames != nil {
-		r.renames.note(previous, changed)
-	}
-	return changed
-}
-
-// renameLog tells the operator of users whose names differ from those that releases up to 0.9.0 gave
-// them, since their ACLs and quotas no longer apply. It is safe for concurrent use.
-type renameLog struct {
-	log *slog.Logger
-
-	mu struct {
-		sync.Mutex
-		logged map[[2]string]bool
-	}
-}
-
-// note logs a pair of names once. After very many pairs it forgets them, and so logs some again.
-func (l *renameLog) note(previous, name string) {
-	const maxPairs = 4096
-	pair := [2]string{previous, name}
-
-	l.mu.Lock()
-	known := l.mu.logged[pair]
-	if l.mu.logged == nil || len(l.mu.logged) > maxPairs {
-		l.mu.logged = map[[2]string]bool{}
-	}
-	l.mu.logged[pair] = true
-	l.mu.Unlock()
-
-	if !known {
-		l.log.Warn("a mapping rule gives this user another name than releases up to 0.9.0 did; check its ACLs, quotas and super.users",
-			"principal", userPrefix+name, "previous_principal", userPrefix+previous)
 	}
 }
 

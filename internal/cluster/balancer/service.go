@@ -130,7 +130,7 @@ func (s *Service) Status(ctx context.Context) (mover.Status, error) {
 	c, r := s.o.Config.Load(), s.report.Load()
 	status := mover.Status{
 		Auto: c.Bool(autoKey), Paused: r.paused, Progress: r.progress, DiskLimit: c.Int(diskLimitKey),
-		Totals: &mover.Totals{Moves: r.finished, Cancellations: int(s.cancellations.Load())},
+		Totals: mover.Totals{Moves: r.finished, Cancellations: int(s.cancellations.Load())},
 	}
 	if !in.IsZero() {
 		status.Intent = &in.Intent

@@ -10,9 +10,6 @@ import (
 
 // Tag is a tagged field that only Barnabas knows. On a partition of an AlterPartitionReassignments request
 // it is empty and marks a planned move, which the controller rejects while the partition is offline.
-//
-// The tools of 0.12.0 also send it in place of SubmitCommand and StatusCommand. In that request it then holds
-// an [Intent], and in ListPartitionReassignments it is empty. Both responses carry a [Status]. All are JSON.
 const Tag = wire.ExtensionTag + 32
 
 // Intent is what an operator has asked for. The controller stores it in ZooKeeper.
@@ -134,8 +131,7 @@ type Status struct {
 	Intent    *Intent  `json:"intent,omitempty"`
 	Progress  Progress `json:"progress"`
 	DiskLimit int      `json:"disk_limit"`
-	// Totals is always set, since the commands of 0.12.0 otherwise take the controller for an older one.
-	Totals *Totals `json:"totals,omitempty"`
+	Totals    Totals   `json:"totals"`
 	// Problems are the failure detector's findings, which the status command shows.
 	Problems []string `json:"problems,omitempty"`
 }

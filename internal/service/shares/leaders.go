@@ -89,30 +89,24 @@ func (s *Service) checkHere(ctx context.Context, deliveries *delivery.Manager, a
 }
 
 func (s *Service) checkAtLeaders(ctx context.Context, positions []share.Position) {
-	// A leader of 0.12.0 rejects a request with HasLetters, so those positions travel apart.
-	type batch struct {
-		leader     int32
-		hasLetters bool
-	}
-	var batches []batch
-	byBatch := map[batch][]position{}
+	var leaders []int32
+	byLeader := map[int32][]position{}
 	for _, p := range positions {
 		topic := s.o.Metadata.TopicByID(p.Key.Topic)
 		if topic == nil || p.Start < 0 {
 			continue
 		}
 		if leader, _ := s.o.Partitions.Leader(topic.Name, p.Key.Partition); leader >= 0 {
-			b := batch{leader, p.HasLetters}
-			if byBatch[b] == nil {
-				batches = append(batches, b)
+			if byLeader[leader] == nil {
+				leaders = append(leaders, leader)
 			}
-			byBatch[b] = append(byBatch[b], position{p.Key.Group, p.Key.Topic, p.Key.Partition, p.Start, p.HasLetters})
+			byLeader[leader] = append(byLeader[leader], position{p.Key.Group, p.Key.Topic, p.Key.Partition, p.Start, p.HasLetters})
 		}
 	}
 
-	service.InParallel(len(batches), func(i int) {
-		for some := range slices.Chunk(byBatch[batches[i]], positionsPerCommand) {
-			s.tell(ctx, batches[i].leader, checkCommand, some)
+	service.InParallel(len(leaders), func(i int) {
+		for some := range slices.Chunk(byLeader[leaders[i]], positionsPerCommand) {
+			s.tell(ctx, leaders[i], checkCommand, some)
 		}
 	})
 }

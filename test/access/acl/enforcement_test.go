@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/protocol/adminreq"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/znode"
@@ -165,7 +167,7 @@ func TestConsumerProtocolAndWhy(t *testing.T) {
 	}
 	why := func(topic string) kmsg.Request {
 		r := kmsg.NewPtrDescribeClusterRequest()
-		r.UnknownTags.Set(wire.ExtensionTag, []byte(topic))
+		r.UnknownTags.Set(command.Tag, fmt.Appendf(nil, "%s %q", adminreq.WhyCommand, topic))
 		return r
 	}
 	byRegex, describe := heartbeat(`"SubscribedTopicRegex":".*"`), &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}

@@ -9,11 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"barnabas/internal/protocol/wire"
 	"barnabas/test/support/fixture"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // probe runs the steps as each party, all parties at once.
@@ -65,17 +63,6 @@ func (w *world) checkWhatAnInsiderGets() {
 	sizes := shop.Run("topics list --long -o json")
 	if want := w.Run("topics list --long -o json --topic .*" + shop.prefix + ".*"); sizes != want || strings.Contains(sizes, `"sizeBytes":null`) {
 		w.t.Errorf("an insider's topics = %s, want the sizes that the admin gets: %s", sizes, want)
-	}
-
-	// This is how 0.12.0 asks why.
-	why := kmsg.NewPtrDescribeClusterRequest()
-	why.UnknownTags.Set(wire.ExtensionTag, []byte(shared))
-	for p, want := range map[*party]wire.Code{shop: wire.None, w.bank: wire.ClusterAuthorizationFailed, w.outsider: wire.ClusterAuthorizationFailed} {
-		response, err := why.RequestWith(w.t.Context(), p.Client().Broker(1))
-		fixture.Check(w.t, err)
-		if got := wire.Code(response.ErrorCode); got != want {
-			w.t.Errorf("why in the earlier encoding as %s = %v, want %v", p.user, got, want)
-		}
 	}
 }
 

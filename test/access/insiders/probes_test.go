@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
-	"barnabas/internal/protocol/wire"
 	"barnabas/test/support/fixture"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -118,7 +118,7 @@ func (p *prober) kafka() {
 
 	for _, name := range names(p.parties()...) {
 		why := kmsg.NewPtrDescribeClusterRequest()
-		why.UnknownTags.Set(wire.ExtensionTag, []byte(name))
+		why.UnknownTags.Set(command.Tag, fmt.Appendf(nil, "%s %q", adminreq.WhyCommand, name))
 		p.send(why)
 
 		p.send(&kmsg.IncrementalAlterConfigsRequest{ValidateOnly: true, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
