@@ -149,7 +149,8 @@ func emptyTopic(r *request, in topicDeletion) (string, error) {
 		}
 	}
 	emptied, err := topics.Empty(r.ctx, r.kafka, topics.Backup{Skip: in.WithoutBackup}, in.Name)
-	if errors.Is(err, kerr.PolicyViolation) && !errors.As(err, new(*operation.PartialError)) {
+	explained := errors.As(err, new(*operation.PartialError)) || errors.As(err, new(*topics.NotBackedUpError))
+	if errors.Is(err, kerr.PolicyViolation) && !explained {
 		err = invalid("%s", topics.ExplainPolicyViolation(in.Name))
 	}
 	if emptied.Caveat != "" {

@@ -53,6 +53,7 @@ func TestTierKeepsTheLogStartThroughARestartDuringAnOutage(t *testing.T) {
 		x.untilWhy(errStore.Error())
 		x.expect(x.earliest(x.p.TopicPartition) == -1, "a log start offset was made up")
 		x.expect(x.deleteRecords(end) == wire.KafkaStorageError, "DeleteRecords did not fail")
+		x.expect(x.deleteRecords(-1) == wire.UnknownServerError, "DeleteRecords up to the end did not fail for good")
 		x.expectStorageError(2)
 		local, _ := x.poll(remote, 0)
 		x.expect(len(local[0].RecordBatches) > 0, "local records are not served")

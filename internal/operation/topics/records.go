@@ -141,7 +141,7 @@ func noteDeletions(done kadm.DeleteRecordsResponses, response *kmsg.DeleteRecord
 		for _, p := range t.Partitions {
 			results[p.Partition] = kadm.DeleteRecordsResponse{
 				Topic: t.Topic, Partition: p.Partition, LowWatermark: p.LowWatermark,
-				Err: cmp.Or(notBackedUp(t.Topic, &p.UnknownTags), kerr.ErrorForCode(p.ErrorCode)),
+				Err: cmp.Or(notBackedUp(t.Topic, p.ErrorCode, &p.UnknownTags), kerr.ErrorForCode(p.ErrorCode)),
 			}
 		}
 	}

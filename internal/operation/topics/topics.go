@@ -98,7 +98,7 @@ func Delete(ctx context.Context, k kmsg.Requestor, backup Backup, names ...strin
 	results := map[string]error{}
 	for _, t := range response.Topics {
 		if t.Topic != nil {
-			results[*t.Topic] = cmp.Or(notBackedUp(*t.Topic, &t.UnknownTags), operation.ResponseError(t.ErrorCode, t.ErrorMessage))
+			results[*t.Topic] = cmp.Or(notBackedUp(*t.Topic, t.ErrorCode, &t.UnknownTags), operation.ResponseError(t.ErrorCode, t.ErrorMessage))
 		}
 	}
 	for _, name := range names {

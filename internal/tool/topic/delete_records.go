@@ -77,7 +77,7 @@ func deletionFailure(c *cli.Call, admin *kadm.Client, results []kadm.DeleteRecor
 		case r.Err == nil:
 		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && isAbsent(c, admin, r.Topic, r.Partition):
 			c.Warnf("partition %s-%d does not exist.", r.Topic, r.Partition)
-		case errors.Is(r.Err, kerr.PolicyViolation):
+		case errors.Is(r.Err, kerr.PolicyViolation) && !isNotBackedUp(r.Err):
 			failures = append(failures, cli.Wrapf(r.Err, "Deleting records of %s-%d failed: the topic is compacted or read-only.", r.Topic, r.Partition))
 		default:
 			failures = append(failures, cli.Wrapf(r.Err, "Deleting records of %s-%d failed: %s", r.Topic, r.Partition, cli.ErrorText(r.Err)))
@@ -146,12 +146,13 @@ func printDeletionHints(c *cli.Call, results []kadm.DeleteRecordsResponse) {
 // deletionHint supplies the message that a DeleteRecords response cannot carry, or returns "".
 func deletionHint(r kadm.DeleteRecordsResponse) string {
 	switch {
+	case isNotBackedUp(r.Err): // it has a message, whatever its code
 	case r.Topic == wire.SchemasTopic && errors.Is(r.Err, kerr.PolicyViolation):
 		return "Records cannot be deleted from " + wire.SchemasTopic + " while it is compacted, mirrored, or owned by the " +
 			"schema registry. The broker setting " + wire.SchemasGuardProperty + "=false lifts the registry's guard."
 	case errors.Is(r.Err, kerr.PolicyViolation):
 		return topics.ExplainPolicyViolation(r.Topic)
-	case errors.Is(r.Err, kerr.KafkaStorageError) && !isNotBackedUp(r.Err):
+	case errors.Is(r.Err, kerr.KafkaStorageError):
 		return "The leader could not save the deletion, because its disk is full or has failed. The records may be hidden now, " +
 			"but can return at a restart. Free some space or repair the disk, and repeat the command."
 	case errors.Is(r.Err, kerr.RequestTimedOut):
