@@ -67,7 +67,8 @@ func handleOffsetFetch(b *Broker, q *Request) {
 	asked = limitOffsetRepeats(asked)
 
 	results := make([]*kmsg.OffsetFetchResponseGroup, len(asked))
-	all := gatherOf(q, len(asked), func() { replyOffsets(q, asked, results) })
+	presumed := make([][]groups.Presumed, len(asked))
+	all := gatherOf(q, len(asked), func() { b.replySettledOffsets(q, asked, results, presumed) })
 	for i := range asked {
 		g := &asked[i]
 		c := all.call(
@@ -92,9 +93,77 @@ func handleOffsetFetch(b *Broker, q *Request) {
 				out.ReplyNow(c, &kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(wire.CoordinatorLoadInProgress)})
 				return
 			}
-			m.Fetch(g, in.RequireStable, c, out)
+			presumed[i] = m.Fetch(g, in.RequireStable, c, out)
 		})
 	}
+}
+
+// replySettledOffsets replies once each presumed offset is confirmed or withdrawn. presumed is by group,
+// like results. A group whose offsets ZooKeeper cannot settle in time gets an error that clients retry.
+func (b *Broker) replySettledOffsets(q *Request, asked []kmsg.OffsetFetchRequestGroup,
+	results []*kmsg.OffsetFetchResponseGroup, presumed [][]groups.Presumed) {
+	var doubtful []int
+	for i, r := range results {
+		isPlan := wire.HasTag(&asked[i].UnknownTags, wire.PlannedTag)
+		if r.ErrorCode == 0 && !isPlan && slices.ContainsFunc(presumed[i], isShown) {
+			doubtful = append(doubtful, i)
+		}
+	}
+	if len(doubtful) == 0 {
+		replyOffsets(q, asked, results)
+		return
+	}
+
+	started := b.Tasks.Go(func(ctx context.Context) {
+		defer b.recoverPanic(q)
+		ctx, cancel := context.WithTimeout(ctx, defaultRequestTimeout)
+		defer cancel()
+
+		var all []groups.Presumed
+		for _, i := range doubtful {
+			all = append(all, presumed[i]...)
+		}
+		if err := b.withdrawAbsent(ctx, all); err != nil {
+			for _, i := range doubtful {
+				results[i] = &kmsg.OffsetFetchResponseGroup{Group: asked[i].Group, ErrorCode: int16(wire.CoordinatorLoadInProgress)}
+			}
+		}
+		replyOffsets(q, asked, results)
+	})
+	if !started {
+		q.Fail(ErrClosing)
+	}
+}
+
+// isShown is false for an offset that hideOffsets has removed.
+func isShown(p groups.Presumed) bool { return p.Result.ErrorCode == 0 }
+
+// withdrawAbsent removes the presumed offsets of partitions that do not exist. It needs a barrier: after a
+// stale read, a consumer that has heard of a growth would find no offset, and skip the first records.
+func (b *Broker) withdrawAbsent(ctx context.Context, presumed []groups.Presumed) error {
+	if err := b.ZooKeeper.Barrier(ctx); err != nil {
+		return err
+	}
+
+	topics := map[string]znode.Topic{}
+	for _, p := range presumed {
+		topic, isRead := topics[p.Topic]
+		if !isRead {
+			data, _, err := b.ZooKeeper.Get(ctx, znode.TopicPath(p.Topic))
+			if err == nil {
+				topic, err = znode.DecodeTopic(data)
+			}
+			if err != nil && !errors.Is(err, jute.ErrNoNode) {
+				return err
+			}
+			topics[p.Topic] = topic
+		}
+
+		if _, exists := topic.Partitions[p.Result.Partition]; !exists {
+			p.Result.Offset = -1
+		}
+	}
+	return nil
 }
 
 // nameOffsetTopics fills in the names of topics that are given by id. An unknown

@@ -19,6 +19,9 @@ func NewStore(zk *zookeeper.Client) Store { return Store{zk} }
 // Connected reports whether the session has a connection to a server.
 func (s Store) Connected() bool { return s.zk.Connected() }
 
+// Barrier makes the reads that follow it current, at the cost of a write through the quorum.
+func (s Store) Barrier(ctx context.Context) error { return s.zk.Barrier(ctx) }
+
 // read pipelines a sync and a lookup, unless ctx has its outcome. The server runs a session's
 // requests in order.
 func (s Store) read(ctx context.Context, l Lookup) (*zookeeper.Result, error) {

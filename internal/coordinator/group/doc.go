@@ -41,7 +41,7 @@
 //  9. No reader gets an offset whose recorded topic id differs from the known id of the
 //     topic that now has its name.
 //  10. A partition that is added after a group's first commit in its topic is at offset 0
-//     until the group commits there. See added.go.
+//     until the group commits there, or that offset is deleted. See added.go.
 //  11. With Config.KeepLimits, an offset of a group without members expires only if its log
 //     is known to start after it, its topic is gone, its commit had a retention of its
 //     own, or the broker has no room for it. See kept.go.

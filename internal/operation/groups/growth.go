@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -87,7 +88,9 @@ func (g Growth) withoutOffset(ctx context.Context, k *kgo.Client, readers []stri
 	request := kmsg.NewPtrOffsetFetchRequest()
 	for _, name := range readers {
 		topics := []kmsg.OffsetFetchRequestGroupTopic{{Topic: g.Topic, Partitions: []int32{g.From}}}
-		request.Groups = append(request.Groups, kmsg.OffsetFetchRequestGroup{Group: name, MemberEpoch: -1, Topics: topics})
+		group := kmsg.OffsetFetchRequestGroup{Group: name, MemberEpoch: -1, Topics: topics}
+		group.UnknownTags.Set(wire.PlannedTag, nil)
+		request.Groups = append(request.Groups, group)
 	}
 	response, _ := request.RequestWith(ctx, k) // a group without a response keeps its warning
 	if response == nil {

@@ -4,6 +4,8 @@ package groups
 
 import (
 	"fmt"
+	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +50,30 @@ func TestAGroupThatStartsAtTheEndReadsAnAddedPartitionFromItsStart(t *testing.T)
 
 	readFromTheEnd(c.User, "classic", "orders", 3)
 	readFromTheEnd(c.User, "consumer", "orders", 3, kgo.ServerSideBalancer(), kgo.Balancers(kgo.RangeBalancer()))
+}
+
+func TestNeitherADeletedOffsetNorAPartitionThatDoesNotExistIsAtZero(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t, "offsets.topic.num.partitions=1")
+	c.CreateTopic("orders", 1)
+	c.Produce("orders", "k=1")
+	c.Commit("audit", "orders", 0, 1)
+	c.Run("topics alter orders --partitions 3")
+	c.Await("groups describe audit", "audit orders 1 0", "audit orders 2 0")
+
+	c.Run("consumer-groups --delete-offsets --group audit --topic orders:2")
+	c.Commit("audit", "orders", 0, 1)
+	c.Roll("")
+
+	const want = "1 0 -1 -1"
+	for client, command := range map[string]*exec.Cmd{
+		"librdkafka": librdkafka(c.User, "committed", "audit", "orders"),
+		"Java":       real.Java(t, "4.1.0", "testdata/Committed.java", c.Bootstrap, "audit", "orders"),
+	} {
+		if got := strings.TrimSpace(real.Run(t, patience, command)); got != want {
+			t.Errorf("%s: offsets of partitions 0, 1, 2 and 123 = %s, want %s", client, got, want)
+		}
+	}
 }
 
 // commitLongAgo uses version 1 of OffsetCommit, which has the time of the commit.

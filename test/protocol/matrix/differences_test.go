@@ -27,13 +27,6 @@ type difference struct {
 
 var differences = []*difference{
 	{
-		reason: "A partition beyond those that a group knows is at offset 0, even if the coordinator has not heard of it yet.",
-		cases:  `/ OffsetFetch of (left|right)`,
-		ours:   `(left|right)@0\b`,
-		kafka:  `(left|right)@-1( |\*|$)`,
-		parts:  []int{inResponse},
-	},
-	{
 		reason: "A downgrade always rebalances. Kafka keeps the coordinator's assignment, which may not be copartitioned.",
 		cases:  `/ (a:eager:static starts|a restarts as eager on left) /`,
 		ours:   `\| classic PreparingRebalance .*\| classic Stable range a:3,static b:3`,

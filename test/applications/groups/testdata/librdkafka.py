@@ -1,6 +1,7 @@
 """A consumer with any properties: librdkafka.py MODE TOPICS PROPERTY=VALUE...
 
 assign, transact: reads partition 0 to its end, commits, and prints the number of records.
+committed: prints the committed offsets of partitions 0 to 2 and 123, with -1 for none.
 subscribe: stays in the group until SIGTERM.
 """
 import signal
@@ -52,6 +53,9 @@ def main(mode: str, topics: str, *settings: str) -> None:
     })
     if mode == "subscribe":
         stay_in_group(consumer, topics.split(","))
+    elif mode == "committed":
+        partitions = [TopicPartition(topics, index) for index in (0, 1, 2, 123)]
+        print(*(max(-1, p.offset) for p in consumer.committed(partitions, timeout=60)))
     else:
         print(count_records(consumer, topics))
     if mode == "transact":
