@@ -155,7 +155,9 @@ test-containers: build
 	test/packaging/containers/setup-testcontainers bin/testcontainers
 	packaging/testcontainers/build bin/barnabas '$(VERSION)' bin/testcontainers/image.tar
 	go test -c -vet=off -tags containers -o bin/containers.test ./test/packaging/containers
+	bin/containers.test -test.run '^TestPreviousReleaseIsBuilt$$'
 	test/packaging/containers/cluster run '$(or $(IMAGE),bin/dist/barnabas-$(VERSION)-linux-$(ARCH).image.tar)' \
+		env BARNABAS_CACHE="$${BARNABAS_CACHE:-$$HOME/.cache/barnabas}" \
 		bin/containers.test -test.v -test.timeout 2h -test.run '$(value RUN)' -test.count $(COUNT)
 
 include bench/bench.mk test/release.mk test/soak.mk

@@ -1,5 +1,6 @@
 # Generated from the chart by "go test -tags interop ./test/packaging/chart -run PlainManifest -update".
 # Three nodes, each a broker and a voter. Clients in the namespace use kafka-nodes:9092.
+# There is no TLS and no login, so any pod can read and delete every topic. The chart has both.
 # Replace the image with your registry's copy. Apply a change only while "barnabas status" succeeds,
 # and read docs/operate/kubernetes.md before you scale down.
 # The controller listener gives full access to the metadata, so only the nodes may reach it.

@@ -27,7 +27,7 @@ storage: {{ toJson .Values.storage | quote }}
 {{ .Values.external.type | default "LoadBalancer" }}
 {{- end }}
 
-{{- /* The ports that any pod may reach. */}}
+{{- /* The ports that other pods than the nodes may reach. */}}
 {{- define "barnabas.openPorts" -}}
 kafka: 9092
 metrics: 9404

@@ -1,6 +1,7 @@
 {{- $name := include "barnabas.name" . }}
 {{- $secure := include "barnabas.secure" . }}
 {{- $open := include "barnabas.openPorts" . | fromYaml }}
+{{- $restrictsMetrics := not (empty (include "barnabas.restrictsMetrics" .)) }}
 {{- $ports := merge (dict "controller" 9093) $open -}}
 apiVersion: v1
 kind: Service
@@ -36,9 +37,13 @@ spec:
     matchLabels: {app: {{ quote $name }}}
   ingress:
     - ports:
-        {{- range $open }}
+        {{- range ternary (omit $open "metrics") $open $restrictsMetrics }}
         - port: {{ . }}
         {{- end }}
+    {{- if $restrictsMetrics }}
+    - ports: [{port: {{ $open.metrics }}}] # the metrics name topics and groups. A kubelet's probes pass every policy
+      from: {{ prepend (.Values.monitoring.from | default list) (dict "podSelector" dict) | toJson }}
+    {{- end }}
     - ports: [{port: 9093}]
       from:
         - podSelector:

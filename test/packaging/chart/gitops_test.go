@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -31,9 +32,11 @@ func (r release) jobs(events ...string) (jobs []object) {
 			jobs = append(jobs, o)
 		}
 	}
-	slices.SortFunc(jobs, func(a, b object) int {
-		return cmp.Compare(annotation(a, "helm.sh/hook-weight"), annotation(b, "helm.sh/hook-weight"))
-	})
+	weight := func(o object) int {
+		n, _ := strconv.Atoi(annotation(o, "helm.sh/hook-weight")) // none is 0
+		return n
+	}
+	slices.SortFunc(jobs, func(a, b object) int { return cmp.Compare(weight(a), weight(b)) })
 	return jobs
 }
 
@@ -80,7 +83,7 @@ func initFiles(t *testing.T) map[string]string {
 	for _, name := range []string{"ca.pem", "node-ca.pem", "bootstrap.credentials"} {
 		paths[name] = "node-1/" + name
 	}
-	for _, pod := range "0123" {
+	for _, pod := range "01234" {
 		paths["node-"+string(pod)+".pem"] = "node-1/node.pem"
 		paths["server-"+string(pod)+".pem"] = "node-1/server.pem"
 	}
@@ -112,7 +115,7 @@ func (m *machine) billing(trusted string) string {
 
 func TestHooksNeedNeitherAnInstallationNorLookup(t *testing.T) {
 	t.Parallel()
-	r := render(t, "--set", `config.delegation\.token\.secret\.key=k`)
+	r := render(t, "--set", everyone+`,config.delegation\.token\.secret\.key=k`)
 	m := newMachine(t, release{})
 	if failure := m.preSync(r); failure != "" {
 		t.Errorf("the PreSync hooks failed: %s", failure)

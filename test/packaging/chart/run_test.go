@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"barnabas/test/support/manual"
 	"barnabas/test/support/real"
@@ -45,6 +46,9 @@ func newMachine(t *testing.T, r release) *machine {
 		"rest":   {"token": "0123456789abcdef", "client.properties": r["ConfigMap/kafka-client"].text("data/admin.properties")},
 	}}
 	m.addSecrets(r)
+	if r["Job/kafka-init"] != nil { // the Job's own certificates are for names that do not resolve here
+		m.secrets["kafka-security"] = initFiles(t)
+	}
 	return m
 }
 
@@ -76,7 +80,7 @@ var (
 	// podAddress matches a pod's name and port, or a port alone, which is the process's own.
 	podAddress = regexp.MustCompile(
 		`(?:kafka-(?:voter-)?(\d+)(?:\.kafka-nodes)?(?:\.ns\.svc|\.example\.test)?)?:(909\d|9404|808\d)\b`)
-	mountPath = regexp.MustCompile(`/etc/barnabas/|/var/lib/kafka/`)
+	mountPath = regexp.MustCompile(`/etc/barnabas/|/var/lib/kafka/|/var/run/secrets/`)
 )
 
 // patientVariables precede a container's own, since the disk may be nearly full and the processor busy.
@@ -104,7 +108,10 @@ func (m *machine) command(workload, container object, index int) *exec.Cmd {
 		dir := root + mount.text("mountPath")
 		must(m.t, os.MkdirAll(dir, 0o755))
 		for name, content := range m.files(workload, mount.text("name")) {
-			must(m.t, os.WriteFile(filepath.Join(dir, name), []byte(localize(content)), 0o640))
+			if utf8.ValidString(content) {
+				content = localize(content)
+			}
+			must(m.t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o640))
 		}
 	}
 	cmd := exec.Command(real.Binary(m.t))
@@ -262,7 +269,7 @@ func (m *machine) expectRecord() {
 
 func TestSingleNodeServes(t *testing.T) {
 	t.Parallel()
-	r := render(t, "--set", variants["single"])
+	r := render(t, "--set", variants["single"]+","+everyone)
 	m := newMachine(t, r)
 	m.apply(r)
 	m.run("topics --create --topic=orders" + asAdmin)

@@ -12,7 +12,7 @@ import (
 
 func TestTerminatedPodServesWhileAnotherIsDown(t *testing.T) {
 	t.Parallel()
-	r := render(t)
+	r := render(t, "--set", everyone)
 	m := newMachine(t, r)
 	m.apply(r)
 	terminate := func(id int, reason string) {

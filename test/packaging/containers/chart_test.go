@@ -17,6 +17,7 @@ const (
 	install    = "helm install kafka packaging/chart "
 	upgrade    = "helm upgrade kafka packaging/chart --reuse-values "
 	smallPods  = "--set resources.requests.cpu=50m " // so that five fit on two cores
+	everyone   = "--set security.allowEveryone=true "
 	partitions = 10
 )
 
@@ -80,7 +81,7 @@ func evict(pod string) string {
 func TestUpgradesLoseNothing(t *testing.T) {
 	n := newNamespace(t, "restricted")
 	defer n.remove()
-	n.run(install + "--wait")
+	n.run(install + everyone + "--wait")
 	producer := n.startLoad()
 	const retention = "configs --describe --all --broker 0"
 
@@ -111,7 +112,7 @@ func TestUpgradesLoseNothing(t *testing.T) {
 func TestScalingLosesNothing(t *testing.T) {
 	n := newNamespace(t, "restricted")
 	defer n.remove()
-	n.run(install + smallPods + "--wait")
+	n.run(install + everyone + smallPods + "--wait")
 	producer := n.startLoad()
 	admin := load.NewAdmin(t, []string{n.seed()})
 	for _, shrink := range []string{upgrade + "--set replicas=3", "helm rollback kafka 1"} {
@@ -139,7 +140,7 @@ func TestScalingLosesNothing(t *testing.T) {
 func TestLostPodsAndVolumesLoseNothing(t *testing.T) {
 	n := newNamespace(t, "restricted")
 	defer n.remove()
-	n.run(install + smallPods + "--set podServices=true --wait")
+	n.run(install + everyone + smallPods + "--set podServices=true --wait")
 	producer := n.startLoad()
 	for _, fault := range []string{
 		"kubectl rollout restart statefulset/kafka",
@@ -188,7 +189,7 @@ func TestWrongValuesFailTheInstallation(t *testing.T) {
 func TestSingleNodeTakesItsZoneAsRack(t *testing.T) {
 	n := newNamespace(t, "restricted")
 	defer n.remove()
-	n.run(install + smallPods + "--set replicas=1 --wait")
+	n.run(install + everyone + smallPods + "--set replicas=1 --wait")
 	producer := n.startLoad()
 	n.run(upgrade + "--set rackLabel=topology.kubernetes.io/zone")
 	n.settle(producer)

@@ -23,18 +23,17 @@ func (n namespace) write(name, text string) {
 func TestArgosOrderKeepsTheGuarantees(t *testing.T) {
 	n := newNamespace(t, "restricted")
 	defer n.remove()
-	const sync = "sync-like-argo kafka packaging/chart " + smallPods +
+	const sync = "sync-like-argo kafka packaging/chart " + everyone + smallPods +
 		`--set 'config.delegation\.token\.secret\.key=0123456789abcdef' `
 	n.run(sync + "--set replicas=4")
 	n.await(n.tool("topics --create --if-not-exists --topic last --replica-assignment 3:0:1"), "")
 
-	const pods = "kubectl get pod kafka-0 kafka-1 kafka-2 -o jsonpath={..containerID}"
-	before := n.run(pods)
+	before := n.run(voters)
 	n.fails(sync+"--set replicas=1", "number of voters")
 	n.fails(sync+"--set security.certManager=true", "changes protocol")
 	n.run(sync)
 	n.await(n.tool("topics --describe --topic last")+" | grep -E 'Replicas: [0-2],[0-2],[0-2]\\s'", "")
-	n.prints(pods, before)
+	n.prints(voters, before)
 }
 
 // application is ready only once it has logged in and found its topic.

@@ -3,6 +3,7 @@
 package containers
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,7 +17,9 @@ import (
 const timeout = 6 * time.Minute
 
 func TestMain(m *testing.M) {
-	if os.Getenv("BARNABAS_CLUSTER") == "" { // kubectl and docker might reach somebody's own
+	flag.Parse()
+	onlyBuilds := flag.Lookup("test.run").Value.String() == "^TestPreviousReleaseIsBuilt$"
+	if os.Getenv("BARNABAS_CLUSTER") == "" && !onlyBuilds { // kubectl and docker might reach somebody's own
 		fmt.Fprintln(os.Stderr, `these tests run only inside the cluster of "make test-containers"`)
 		os.Exit(2)
 	}
