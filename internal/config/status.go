@@ -62,7 +62,7 @@ var foreignKeys = []struct {
 	{builtInTier, []string{"follower.fetch.last.tiered.", "log.remote.", "remote.list.offsets.", "remote.log.manager.follower.",
 		"rlmm.config.", "rsm.config."}},
 	{noJavaClasses, []string{"sasl.oauthbearer.jwt."}},
-	{"OAuth is configured as in Kafka 3.9.", []string{"sasl.oauthbearer.allow.unverified.audience", "sasl.oauthbearer.assertion."}},
+	{"OAuth is configured as in Kafka 3.9.", []string{"sasl.oauthbearer.assertion."}},
 	{noJavaClasses, []string{"group.streams.topology.description."}},
 	{"Removed from Kafka before 3.0.", []string{"controller.message.queue.size", "log.cleanup.interval.mins", "replica.lag.max.messages", "zookeeper.sync.time.ms"}},
 }

@@ -33,5 +33,8 @@
 //  7. No login completes with a password or token that was revoked after it began.
 //  8. Groups come only from a signed token of the expected issuer and audience. They
 //     belong to one authentication, and the next one replaces them.
-//  9. An unsigned token, or one of any issuer, is accepted only if a property asks for that by name.
+//  9. An unsigned token, or one of any issuer or without an audience, is accepted only if a property
+//     asks for that by name.
+//  10. No OAuth token or Kerberos ticket gives the principal of a super user who has a SCRAM password,
+//     unless the listener's own login with that mechanism has that principal.
 package security

@@ -20,11 +20,11 @@ func (b *builder) gssapi(l login) func() exchange {
 	a, err := kerberos.NewAcceptor(e, kerberos.Options{Property: b.all.JVM().Property}, &b.m.replays)
 	if err != nil {
 		b.fail("%s: %w", l.source, err)
-	} else if b.nodesLogInWith(gssapiName) {
-		b.checkOwnKerberosName(rules, e.Options["principal"], a.DefaultRealm)
+		return nil
 	}
-
-	return func() exchange { return gssapiExchange{a.Start(), rules, a.DefaultRealm} }
+	own := b.ownKerberosPrincipal(rules, e.Options["principal"], a.DefaultRealm)
+	guard := b.superUserGuard(func() string { return own })
+	return func() exchange { return gssapiExchange{a.Start(), rules, a.DefaultRealm, guard} }
 }
 
 // nodesLogInWith reports whether the other nodes use a mechanism on this listener.
@@ -35,20 +35,27 @@ func (b *builder) nodesLogInWith(mechanism string) bool {
 	return b.admitsNodes() && mechanism == b.all.Quorum().Mechanism
 }
 
-// checkOwnKerberosName warns if the rules give no user name to the principal that this node logs in with.
-func (b *builder) checkOwnKerberosName(rules kerberosRules, principal, defaultRealm string) {
+// ownKerberosPrincipal returns what the rules make of the Kerberos principal in the listener's JAAS entry. If they
+// give it no user name, it returns "", and warns if nodes log in with it.
+func (b *builder) ownKerberosPrincipal(rules kerberosRules, principal, defaultRealm string) string {
 	if !strings.Contains(principal, "@") {
 		principal += "@" + defaultRealm
 	}
-	if _, err := rules.user(principal, defaultRealm); err != nil {
+	user, err := rules.user(principal, defaultRealm)
+	if err == nil {
+		return userPrefix + user
+	}
+	if b.nodesLogInWith(gssapiName) {
 		b.warn("nodes with these settings will reject this node: " + err.Error())
 	}
+	return ""
 }
 
 type gssapiExchange struct {
 	*kerberos.Exchange
 	rules        kerberosRules
 	defaultRealm string
+	guard        superUserGuard
 }
 
 func (x gssapiExchange) next(token []byte, now time.Time) ([]byte, *identity, error) {
@@ -58,6 +65,9 @@ func (x gssapiExchange) next(token []byte, now time.Time) ([]byte, *identity, er
 	}
 	user, err := x.rules.user(principal, x.defaultRealm)
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := x.guard.check(userPrefix + user); err != nil {
 		return nil, nil, err
 	}
 	return nil, userIdentity(user), nil

@@ -107,7 +107,7 @@ func TestForeignJWTValidatorStopsOnlyAListenerThatWouldUseIt(t *testing.T) {
 		_, err := Check(broker(t, "sasl.enabled.mechanisms="+mechanism, property,
 			"oauthbearer.sasl.jaas.config="+oauthModule+" required;",
 			"oauthbearer.sasl.server.callback.handler.class="+config.OAuthValidatorClass,
-			"sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys", issuerKey+"=idp"))
+			"sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys", issuerKey+"=idp", audienceKey+"=kafka"))
 		return err
 	}
 	for _, prefix := range []string{"", "listener.name.s.", "listener.name.s.oauthbearer."} {
@@ -133,7 +133,7 @@ func TestRestrictionsOfTheJVMAreEnforcedOrRejected(t *testing.T) {
 		}
 	}
 	base := []string{"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_SSL", "ssl.keystore.location=" + real.PEM(t).Server,
-		"sasl.enabled.mechanisms=OAUTHBEARER", "oauthbearer.sasl.jaas.config=" + oauthModule + " required;", issuerKey + "=idp",
+		"sasl.enabled.mechanisms=OAUTHBEARER", "oauthbearer.sasl.jaas.config=" + oauthModule + " required;", issuerKey + "=idp", audienceKey + "=kafka",
 		"oauthbearer.sasl.server.callback.handler.class=" + config.OAuthValidatorClass, "sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys"}
 	for _, c := range []struct{ option, property, want string }{
 		{allowedURLsProperty + "=file:/keys,http://localhost:1/keys", "", ""},
@@ -288,8 +288,9 @@ func TestMappingRulesThatMatchNoNodeGetAWarning(t *testing.T) {
 
 	for rule, want := range map[string]int{"DEFAULT": 0, "RULE:[1:$1]": 1} {
 		rules, err := parseKerberosRules([]string{rule})
-		b := builder{report: new(report)}
-		b.checkOwnKerberosName(rules, "kafka/host", "EXAMPLE.COM")
+		c := broker(t, "inter.broker.listener.name=S")
+		b := builder{all: c, listener: c.Listeners()[1], report: new(report)}
+		b.ownKerberosPrincipal(rules, "kafka/host", "EXAMPLE.COM")
 		if len(b.warnings) != want || err != nil {
 			t.Errorf("%s: got %v and %v, want %d warnings", rule, b.warnings, err, want)
 		}

@@ -76,7 +76,7 @@ func (m *Manager) ReadsGroups() bool {
 // countGroupReaders counts the listeners with OAUTHBEARER that take groups from tokens, and those that do not.
 func countGroupReaders(listeners map[string]*Listener) (reading, ignoring int) {
 	for _, l := range listeners {
-		switch v := l.tokenValidator(); {
+		switch v := l.tokenExchange().validator; {
 		case v == nil:
 		case v.GroupsClaim != "":
 			reading++

@@ -13,6 +13,10 @@ func (c Client) Tokens() (oauth.Source, error) {
 	if err != nil || name != oauthName {
 		return nil, err
 	}
+	return c.tokensOf(l)
+}
+
+func (c Client) tokensOf(l login) (oauth.Source, error) {
 	e, err := l.entry(oauthName)
 	if err != nil {
 		return nil, err

@@ -146,7 +146,8 @@ func (b *builder) exchange(mechanism string, l login, s *saslSettings) func() ex
 		if b.ok(err) {
 			s.jwks = v.Keys
 		}
-		return func() exchange { return oauthExchange{v} }
+		guard := b.superUserGuard(b.ownTokenPrincipal(l, v))
+		return func() exchange { return oauthExchange{v, guard} }
 	}
 	m := SCRAMs[slices.IndexFunc(SCRAMs, func(m *SCRAM) bool { return m.Name == mechanism })]
 	users, tokens := b.m.Users, b.m.Tokens

@@ -16,9 +16,11 @@ func TestStartAndCheckConfigRejectAFileThatAdmitsStrangers(t *testing.T) {
 		oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;
 	`
 	const handler = "oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
+	const validating = oauth + handler + "\nsasl.oauthbearer.jwks.endpoint.url=http://127.0.0.1:1/keys\n"
 	for file, line := range map[string]string{
-		oauth: handler,
-		oauth + handler + "\nsasl.oauthbearer.jwks.endpoint.url=http://127.0.0.1:1/keys":          "sasl.oauthbearer.expected.issuer",
+		oauth:      handler,
+		validating: "sasl.oauthbearer.expected.issuer",
+		validating + "sasl.oauthbearer.expected.issuer=idp":                                       "sasl.oauthbearer.expected.audience",
 		"listeners=PLAINTEXT://{addr1},SSL://{addr2}\nlistener.name.SSL.ssl.client.auth=required": "listener.name.ssl.ssl.client.auth=required",
 	} {
 		s := newSite(t)
