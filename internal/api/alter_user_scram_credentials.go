@@ -138,10 +138,19 @@ func scramChanges(in *kmsg.AlterUserSCRAMCredentialsRequest) (map[string][]crede
 	return changes, failed
 }
 
+// alterCredentials revokes a user who is left without a password. A changed password revokes nothing, because
+// the broker cannot tell it from the same one with another salt.
 func (b *Broker) alterCredentials(ctx context.Context, user string, changes []credentialChange) error {
-	return b.Configs.Update(ctx, znode.UserConfig(znode.EntityName{Name: user}), false, func(stored dynconfig.Config) (map[string]string, error) {
-		return stored.Props, applyCredentialChanges(stored.Props, changes)
+	hasPassword := false
+	err := b.Configs.Update(ctx, znode.UserConfig(znode.EntityName{Name: user}), false, func(stored dynconfig.Config) (map[string]string, error) {
+		err := applyCredentialChanges(stored.Props, changes)
+		hasPassword = slices.ContainsFunc(security.SCRAMs, func(m *security.SCRAM) bool { return stored.Props[m.Name] != "" })
+		return stored.Props, err
 	})
+	if err != nil || hasPassword {
+		return err
+	}
+	return b.Revocations.RevokeDeleted(ctx, user)
 }
 
 func applyCredentialChanges(stored map[string]string, changes []credentialChange) error {

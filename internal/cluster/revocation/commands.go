@@ -55,6 +55,19 @@ func (s *Service) serveRevoke(ctx context.Context, in Request) (done struct{}, e
 	return done, s.store(ctx, in.User)
 }
 
+// RevokeDeleted revokes a user whose last password has been deleted. The user of a broker keeps its connections,
+// because that broker could open no new one, and would be cut off from the others.
+func (s *Service) RevokeDeleted(ctx context.Context, user string) error {
+	if s.o.LogsInAs(user) || s.o.PeerLogsInAs(ctx, user) {
+		s.o.Logger.Warn("deleted the last password of a user that brokers log in with; its connections stay open", "user", user)
+		return nil
+	}
+	if err := s.store(ctx, user); err != nil {
+		return fmt.Errorf("the password is deleted, but its connections and tokens may remain: %w", err)
+	}
+	return nil
+}
+
 func (s *Service) serveStatus(ctx context.Context, in Request) (Status, error) {
 	status := Status{InterBroker: s.o.LogsInAs(in.User), Unregistered: s.unregistered(ctx)}
 	return status, s.CatchUp(ctx)

@@ -33,6 +33,8 @@ type Options struct {
 	Users     *security.Credentials
 	// LogsInAs reports whether this broker connects to the others with a user's password.
 	LogsInAs func(user string) bool
+	// PeerLogsInAs reports whether another broker says that it does.
+	PeerLogsInAs func(ctx context.Context, user string) bool
 	// Cordoned reports whether a broker that is down takes no new replicas.
 	Cordoned func(ctx context.Context, broker int32) (bool, error)
 	// CloseRevoked closes the connections of revoked sessions, and counts them.
