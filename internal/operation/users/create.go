@@ -30,7 +30,7 @@ type Creation struct {
 	rights Rights
 }
 
-// PlanCreation rejects an invalid user, and one that exists.
+// PlanCreation rejects an invalid user, one that exists, and rights that the cluster would not enforce.
 func PlanCreation(ctx context.Context, client *kgo.Client, caller Caller, wanted NewUser) (*Creation, error) {
 	if !newName.MatchString(wanted.Name) || sharesPrincipal(wanted.Name) {
 		return nil, reject("Invalid user name %q: expected letters, digits, '.', '_', '@' and '-', and not ANONYMOUS.", wanted.Name)
@@ -45,6 +45,9 @@ func PlanCreation(ctx context.Context, client *kgo.Client, caller Caller, wanted
 	}
 	if len(existing) > 0 {
 		return nil, reject(`User %s exists. "barnabas users set-password" replaces the password, and "barnabas users grant" grants more.`, user.Name)
+	}
+	if err := wanted.Rights.CheckEnforced(ctx, client, user.Name); err != nil {
+		return nil, err
 	}
 	return &Creation{User: user, rights: wanted.Rights}, nil
 }

@@ -61,23 +61,36 @@ type Granted struct {
 	All []acl.Binding
 	// Others are those of All that were not asked for.
 	Others []acl.Binding
-	// NoAuthorizer means that no ACL was added, and that every user may do everything.
+	// NoAuthorizer means that every user may do everything. No rights were asked for then.
 	NoAuthorizer bool
 }
 
-// Grant adds rights to those that a user has.
+// CheckEnforced rejects rights on a cluster without an authorizer, where the user would not be limited to them.
+func (r Rights) CheckEnforced(ctx context.Context, client *kgo.Client, user string) error {
+	if len(r.Bindings(user)) == 0 {
+		return nil
+	}
+	enforced, err := acls.Enforced(ctx, client)
+	if err == nil && !enforced {
+		return reject("The cluster has no authorizer, so %s could do everything, whichever rights you name. "+
+			"Set authorizer.class.name on the brokers, or create a user without naming any.", user)
+	}
+	return err
+}
+
+// Grant adds rights to those that a user has. The caller has called [Rights.CheckEnforced].
 func Grant(ctx context.Context, client *kgo.Client, user User, rights Rights) (Granted, error) {
 	if sharesPrincipal(user.Name) {
 		return Granted{}, reject(`The ACLs of User:%s apply to others too. Use "barnabas acls --add" if you mean that.`, user.Name)
 	}
+	wanted := rights.Bindings(user.Name)
 	earlier, err := acls.Find(ctx, client, aclsOf(user.Name, acl.AnyPermission))
-	if errors.Is(err, kerr.SecurityDisabled) {
+	if errors.Is(err, kerr.SecurityDisabled) && len(wanted) == 0 {
 		return Granted{NoAuthorizer: true}, nil
 	}
 	if err != nil {
 		return Granted{}, err
 	}
-	wanted := rights.Bindings(user.Name)
 	others := slices.DeleteFunc(earlier, func(b acl.Binding) bool { return slices.Contains(wanted, b) })
 	if len(wanted) > 0 {
 		err = acls.Create(ctx, client, wanted)

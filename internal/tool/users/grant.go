@@ -28,6 +28,9 @@ func (u *usersCall) grant() error {
 	if err != nil {
 		return err
 	}
+	if err := rights.CheckEnforced(u.Context, u.kafka, u.name); err != nil {
+		return err
+	}
 	if u.DryRun() {
 		return u.previewRights(rights)
 	}
@@ -81,7 +84,7 @@ func (u *usersCall) warnOfGaps(granted users.Granted) {
 	allowsGroup := func(b acl.Binding) bool { return b.Pattern.Resource == acl.Group && b.Entry.Permission == acl.Allow }
 	switch {
 	case granted.NoAuthorizer:
-		u.Warnf("the cluster has no authorizer, so no ACLs were added and every user may do everything.")
+		u.Warnf("the cluster has no authorizer, so every user may do everything.")
 	case u.Args.Has("consume") && !slices.ContainsFunc(granted.All, allowsGroup):
 		u.Warnf("without --group, the user can only read partitions that it assigns itself, and cannot commit offsets.")
 	}

@@ -48,7 +48,10 @@ type clientSettings struct {
 	Access     []string          `json:"access,omitempty"`
 	Java       map[string]string `json:"java,omitempty"`
 	Librdkafka map[string]string `json:"librdkafka,omitempty"`
-	// LibrdkafkaProducer and LibrdkafkaConsumer are Librdkafka with the settings for a quick failover.
+	// JavaConsumer is Java for a consumer that starts at the oldest record.
+	JavaConsumer map[string]string `json:"javaConsumer,omitempty"`
+	// LibrdkafkaProducer and LibrdkafkaConsumer are Librdkafka with the settings for a quick failover. The latter
+	// also starts at the oldest record.
 	LibrdkafkaProducer map[string]string `json:"librdkafkaProducer,omitempty"`
 	LibrdkafkaConsumer map[string]string `json:"librdkafkaConsumer,omitempty"`
 	// Registry is for the schema registry clients that go with librdkafka, which rejects their properties.
@@ -103,7 +106,6 @@ func (u *usersCall) prepareSettings(mechanism string) (*clientSettings, error) {
 		return nil, err
 	}
 	s.addGroup(u.Args.Trimmed("group"))
-	s.deriveRoles()
 
 	// The registry has no outside address.
 	if !u.Args.Has("external") {
@@ -111,6 +113,7 @@ func (u *usersCall) prepareSettings(mechanism string) (*clientSettings, error) {
 			return nil, err
 		}
 	}
+	s.deriveRoles()
 
 	if err := s.writeFiles(); err != nil {
 		s.removeFiles()
@@ -249,12 +252,9 @@ func (s *clientSettings) files() (files []settingsFile) {
 	if s.Java == nil {
 		return nil
 	}
-	java := cli.FormatProperties(s.Java)
-	if !strings.Contains(s.Password, `\`) { // else the escape could be part of the password
-		java = strings.ReplaceAll(java, `\u000A`, "\\n\\\n  ")
-	}
 	files = append(files,
-		settingsFile{"java.properties", "for Java clients, Kafka's scripts and --command-config", java},
+		settingsFile{"java.properties", "for Java clients, Kafka's scripts and --command-config", s.javaText(s.Java)},
+		s.javaConsumerFile(),
 		settingsFile{"librdkafka.properties", "for kcat -F, and Confluent's clients for Python, Go, .NET and JavaScript; fails over slowly", plainPairs(s.Librdkafka)},
 		s.roleFile("producer", s.LibrdkafkaProducer, librdkafkaProducer),
 		s.roleFile("consumer", s.LibrdkafkaConsumer, librdkafkaConsumer),
@@ -266,6 +266,23 @@ func (s *clientSettings) files() (files []settingsFile) {
 		files = append(files, settingsFile{name, "the certificates that ssl.ca.location names", s.Certificates[name]})
 	}
 	return files
+}
+
+func (s *clientSettings) javaText(props map[string]string) string {
+	text := cli.FormatProperties(props)
+	if strings.Contains(s.Password, `\`) { // the escape could be part of the password
+		return text
+	}
+	return strings.ReplaceAll(text, `\u000A`, "\\n\\\n  ")
+}
+
+// javaConsumerFile is complete for --out, as that of roleFile is.
+func (s *clientSettings) javaConsumerFile() settingsFile {
+	const name = "java-consumer.properties"
+	if s.dir == "" {
+		return settingsFile{name, "add this line to java.properties for a consumer, so that a new group skips no record", s.javaText(javaConsumer)}
+	}
+	return settingsFile{name, "the same for a consumer, whose new group then skips no record; not for a share consumer", s.javaText(s.JavaConsumer)}
 }
 
 // roleFile is complete for --out. The printed form has only the additions, so that a script finds one line with sasl.password.
@@ -326,11 +343,11 @@ func (s *clientSettings) hidePassword() {
 	}
 	s.Java = cli.WithLogin(s.Java, s.Mechanism, s.User, passwordPlaceholder)
 	s.Librdkafka["sasl.password"] = passwordPlaceholder
-	s.deriveRoles()
 	if s.Registry != nil {
 		s.Java["basic.auth.user.info"] = s.User + ":" + passwordPlaceholder
 		s.Registry["basic.auth.user.info"] = s.User + ":" + passwordPlaceholder
 	}
+	s.deriveRoles()
 }
 
 // print shows the password only if it was generated and no file has it.

@@ -54,10 +54,11 @@ func TestNoProducerGetsAShortTimeoutWithoutIdempotence(t *testing.T) {
 		texts[file.name] = file.text
 	}
 	for name, want := range map[string]map[string]bool{
-		"java.properties":                {"request.timeout.ms=10000": true, "idempotence": false}, // Java's default
-		"librdkafka.properties":          {"timeout": false, "idempotence": false, "group.id": true},
+		"java.properties":                {"request.timeout.ms=10000": true, "idempotence": false, "offset.reset": false}, // Java's default
+		"java-consumer.properties":       {"request.timeout.ms=10000": true, "group.id": true, "auto.offset.reset=earliest": true},
+		"librdkafka.properties":          {"timeout": false, "idempotence": false, "group.id": true, "offset.reset": false},
 		"librdkafka-producer.properties": {"socket.timeout.ms=10000": true, "enable.idempotence=true": true, "group.id": false},
-		"librdkafka-consumer.properties": {"socket.timeout.ms=10000": true, "idempotence": false, "group.id": true},
+		"librdkafka-consumer.properties": {"socket.timeout.ms=10000": true, "idempotence": false, "group.id": true, "auto.offset.reset=earliest": true},
 	} {
 		for part, present := range want {
 			if strings.Contains(texts[name], part) != present {

@@ -34,14 +34,24 @@ var librdkafkaProducer = map[string]string{
 	"socket.connection.setup.timeout.ms": connectionTimeoutMs,
 }
 
+// A group commits nothing for a partition that is empty. With the clients' default, it would skip the records that
+// arrive there while it is stopped. Share consumers reject this property, so only the files for consumers have it.
+const offsetResetKey, fromOldest = "auto.offset.reset", "earliest"
+
+var javaConsumer = map[string]string{offsetResetKey: fromOldest}
+
 var librdkafkaConsumer = map[string]string{
+	offsetResetKey:                       fromOldest,
 	"reconnect.backoff.max.ms":           reconnectBackoffMs,
 	"socket.timeout.ms":                  requestTimeoutMs,
 	"socket.connection.setup.timeout.ms": connectionTimeoutMs,
 }
 
-// deriveRoles gives librdkafka's producer and consumer the present common settings, and their own.
+// deriveRoles gives Java's consumer, and librdkafka's producer and consumer, the present common settings and their own.
 func (s *clientSettings) deriveRoles() {
+	s.JavaConsumer = maps.Clone(s.Java)
+	maps.Copy(s.JavaConsumer, javaConsumer)
+
 	s.LibrdkafkaProducer = maps.Clone(s.Librdkafka)
 	maps.Copy(s.LibrdkafkaProducer, librdkafkaProducer)
 	delete(s.LibrdkafkaProducer, "group.id") // a producer would warn of it

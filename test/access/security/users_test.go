@@ -156,6 +156,7 @@ func TestNoCommandWarnsOfTheSettingsOfUsersCreate(t *testing.T) {
 	c.CreateTopic("orders", 1)
 	c.Produce("orders", "k=v")
 	c.Succeeds("users create app --produce orders --consume orders --group app --out "+w.dir, "enable.idempotence=true")
+	fixture.Equal(t, strings.Fields(w.run("console-consumer orders --max-messages 1 --command-config java-consumer.properties")), "v")
 	for _, line := range []string{
 		"topics list",
 		"produce orders",
@@ -170,4 +171,43 @@ func TestNoCommandWarnsOfTheSettingsOfUsersCreate(t *testing.T) {
 			t.Errorf("output of %q = %q, want success without a warning", line, output)
 		}
 	}
+}
+
+func TestRightsThatNoAuthorizerWouldEnforceAreRejected(t *testing.T) {
+	t.Parallel()
+	admin := fixture.UserOf(t, saslOnly(t).Addr).As([]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
+		"sasl.jaas.config=" + plainModule + ` required username="admin" password="of admin";`})
+	out := filepath.Join(t.TempDir(), "app")
+	admin.Succeeds("users create other", "every user may do everything")
+
+	for _, line := range []string{"users create app --consume orders --out " + out, "users grant other --produce orders"} {
+		admin.Fails(line, "no authorizer", "authorizer.class.name")
+		admin.Fails(line+" --dry-run", "no authorizer", "authorizer.class.name")
+	}
+	fixture.Lacks(t, admin.Run("users list"), "app")
+	if _, err := os.Stat(out); err == nil {
+		t.Errorf("%s exists, want no settings of a user who was not created", out)
+	}
+}
+
+func TestAGroupWithTheSettingsOfUsersCreateSkipsNoRecord(t *testing.T) {
+	t.Parallel()
+	c := fixture.Init(t, 1, fixture.With("offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"))
+	dir := t.TempDir()
+	c.CreateTopic("orders", 2)
+	c.Run("users create app --consume orders --group * --out " + dir)
+
+	// Each group has run while partition 1 was empty, and so has no offset there.
+	c.Send(c.Client(), "orders", 0, "k=read")
+	c.Commit("java", "orders", 0, 1)
+	c.Commit("librdkafka", "orders", 0, 1)
+	c.Send(c.Client(), "orders", 1, "k=first", "k=second")
+
+	kcat := real.Kcat(t, "-F", filepath.Join(dir, "librdkafka-consumer.properties"), "-G", "librdkafka", "-c", "2", "orders")
+	fixture.Equal(t, strings.Fields(real.Run(t, 2*time.Minute, kcat)), "first", "second")
+
+	java := real.RunTool(t, "3.9.1", "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", c.Bootstrap,
+		"--consumer.config", filepath.Join(dir, "java-consumer.properties"), "--topic", "orders", "--group", "java",
+		"--max-messages", "2", "--timeout-ms", "120000")
+	fixture.Equal(t, strings.Fields(java), "first", "second")
 }

@@ -21,7 +21,7 @@ producer = Producer(settings("librdkafka-producer"))
 producer.produce("orders", AvroSerializer(registry, SCHEMA)({"amount": 1}, context))
 producer.flush()
 
-consumer = Consumer({**settings("librdkafka-consumer"), "group.id": "app", "auto.offset.reset": "earliest"})
+consumer = Consumer({**settings("librdkafka-consumer"), "group.id": "app"})
 consumer.subscribe(["orders"])
 while (message := consumer.poll(1)) is None:
     pass

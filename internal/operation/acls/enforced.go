@@ -1,0 +1,27 @@
+package acls
+
+import (
+	"context"
+	"errors"
+
+	"barnabas/internal/operation"
+	"barnabas/internal/security/acl"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Enforced reports whether the cluster has an authorizer. It needs no right, since only an authorizer denies.
+func Enforced(ctx context.Context, client *kgo.Client) (bool, error) {
+	few := All()
+	few.Resource = acl.Cluster
+	_, err := operation.Hedge(ctx, func(ctx context.Context) ([]acl.Binding, error) { return Find(ctx, client, few) })
+
+	switch {
+	case errors.Is(err, kerr.SecurityDisabled):
+		return false, nil
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		return true, nil
+	}
+	return err == nil, err
+}
