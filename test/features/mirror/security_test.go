@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
@@ -205,25 +206,84 @@ func TestTheCopyOfADeletedTopicKeepsItsDenies(t *testing.T) {
 	to.AwaitGone("acls --list", "DENY")
 }
 
-// Rejecting it would protect nothing, and leave the standby behind until all its brokers have restarted.
-func TestLinkWithCredentialsInClearFollowsAgain(t *testing.T) {
-	t.Parallel()
+// loginSource returns a source with the topic t, and the options with which a link logs in to it.
+func loginSource(t *testing.T) (from fixture.User, login string) {
 	addr := "127.0.0.1:" + real.FreePort(t)
-	from, _ := single(t, "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+addr, "sasl.enabled.mechanisms=PLAIN",
+	from, _ = single(t, "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+addr, "sasl.enabled.mechanisms=PLAIN",
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+plainModule+`user_link="secret";`)
-	login := " --source " + addr + " --source-config " + fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT",
-		"sasl.mechanism=PLAIN", "sasl.jaas.config="+plainModule+`username="link" password="secret";`)
-	to := connect(t, fixture.Single(t, "offsets.topic.num.partitions=2").Bootstrap)
 	from.CreateTopic("t", 1)
 	writeBatches(from, "t", "a")
+	return from, " --source " + addr + " --source-config " + fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT",
+		"sasl.mechanism=PLAIN", "sasl.jaas.config="+plainModule+`username="link" password="secret";`)
+}
 
+// withLinkInClear returns upgraded brokers without a password.encoder.secret. 0.13.0 has stored the login of their link t.
+func withLinkInClear(t *testing.T, brokers int, from fixture.User, login string) (fixture.User, *fixture.Cluster) {
+	c := fixture.StartOn(t, fixture.Standalone, brokers, fixture.OfRelease(real.Release0_13),
+		fixture.With("offsets.topic.num.partitions=2", "offsets.topic.replication.factor=1", real.PatientPeers))
+	to := connect(t, c.Bootstrap)
+	to.AwaitLiveBrokers(brokers)
 	createLink(to, "t", from)
 	to.Succeeds("mirror update --name t" + login)
 	awaitValues(to, "t", "a")
+
+	for _, n := range c.Nodes {
+		n.Stop()
+		n.RestartAs(t, real.Binary(t))
+	}
+	to.Await("mirror status", "in clear text")
+	return to, c
+}
+
+func TestAnUpdateStoresNoCredentialsInClear(t *testing.T) {
+	t.Parallel()
+	from, login := loginSource(t)
+	to := connect(t, fixture.Single(t, "offsets.topic.num.partitions=2").Bootstrap)
+	createLink(to, "t", from)
+
+	to.Fails("mirror update --name t"+login, "in clear text", "password.encoder.secret")
+	fixture.Lacks(t, to.Output("mirror status"), "in clear text")
+}
+
+// Rejecting it would protect nothing, and leave the standby behind until all its brokers have restarted.
+func TestLinkWithCredentialsInClearFollowsAgain(t *testing.T) {
+	t.Parallel()
+	from, login := loginSource(t)
+	to, _ := withLinkInClear(t, 1, from, login)
+
+	awaitSuccess(to, "mirror update --name t"+login)
 	to.Succeeds("mirror failover --name t --yes")
 	to.Fails("mirror follow --name other --topics t"+login, "in clear text")
 
 	to.Succeeds("mirror follow --name t")
+	writeBatches(from, "t", "b")
+	awaitValues(to, "t", "a b")
+}
+
+func TestCredentialsInClearAreEncryptedOnceAllBrokersHaveTheSecret(t *testing.T) {
+	t.Parallel()
+	from, login := loginSource(t)
+	to, c := withLinkInClear(t, 2, from, login)
+	restartWith := func(n *fixture.Node, secret string) {
+		n.Stop()
+		n.Properties = append(n.Properties, "password.encoder.secret="+secret)
+		n.Restart(t)
+	}
+
+	restartWith(c.Node(1), "0123456789abcdef")
+	restartWith(c.Node(2), "a-mistyped-secret")
+	real.Until(t, time.Minute, "the controller finds that the secrets differ", func() bool {
+		return strings.Contains(c.Node(1).Output()+c.Node(2).Output(), "cannot decrypt")
+	})
+	to.Await("mirror status", "in clear text")
+
+	restartWith(c.Node(2), "0123456789abcdef")
+	to.Eventually(func() error {
+		if output, status := to.Try("mirror status"); status != 0 || strings.Contains(output, "in clear text") {
+			return fmt.Errorf("mirror status = %d:\n%s", status, output)
+		}
+		return nil
+	})
 	writeBatches(from, "t", "b")
 	awaitValues(to, "t", "a b")
 }

@@ -40,12 +40,14 @@ func TestEachProblemOfALinkShowsEverywhereAndClears(t *testing.T) {
 		cause: func(o observer) {
 			source.Produce("t-first", "a=1")
 			o.Run("mirror create --name east --topics t-.* --source " + source.Bootstrap)
+
+			// Only earlier releases store credentials without a password.encoder.secret.
+			_, released := real.ReleaseAt(t, real.Release0_13)
+			o.Roll(released)
 			o.Run("mirror update --name east --source " + address + login)
+			o.Roll(real.Binary(t))
 		},
-		cure: func(o observer) {
-			o.restart("password.encoder.secret=0123456789abcdef")
-			o.Run("mirror update --name east" + login)
-		},
+		cure: func(o observer) { o.restart("password.encoder.secret=0123456789abcdef") },
 	}, {
 		codes: []string{"mirror-topic-skipped"}, state: "degraded",
 		cause: func(o observer) {

@@ -1,0 +1,110 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"barnabas/internal/mirror/state"
+)
+
+// This file keeps the credentials of links from being stored in clear text, and encrypts those that are.
+
+// encryptionInterval is how often the controller asks whether all brokers could decrypt such credentials.
+const encryptionInterval = 5 * time.Second
+
+var errPlainSecret = errors.New("ZooKeeper would store the link's credentials in clear text; " +
+	"set the same password.encoder.secret on all brokers of this cluster, and restart them first")
+
+// CheckImport returns an error if [Manager.Import] would store credentials in clear text.
+func (m *Manager) CheckImport(data []byte) error {
+	if len(data) == 0 {
+		return nil
+	}
+	var list []exportedLink
+	if err := json.Unmarshal(data, &list); err != nil {
+		return err
+	}
+
+	for _, e := range list {
+		var link state.LinkNode
+		err := link.SetSecrets(m.o.Broker.Config.Load(), e.Secrets)
+		if link.StoresPlainSecret() {
+			err = errPlainSecret
+		}
+		if err != nil {
+			return fmt.Errorf("the backup has the link %s: %w", e.Link.Name, err)
+		}
+	}
+	return nil
+}
+
+// encryption is the state of the attempts to encrypt credentials. It belongs to supervise.
+type encryption struct {
+	tried   time.Time
+	failure string // the last one that was logged
+}
+
+// encryptSecrets encrypts the credentials that are stored in clear text, once every broker can decrypt them.
+// It reports whether it should be called again.
+func (m *Manager) encryptSecrets(e *encryption) (pending bool) {
+	plain := slices.DeleteFunc(slices.Collect(maps.Values(m.state().Links)), func(l state.LinkNode) bool { return !l.StoresPlainSecret() })
+	if len(plain) == 0 || !m.o.Broker.Config.Load().Has("password.encoder.secret") {
+		return false
+	}
+	if !m.o.Controller.IsActive() || time.Since(e.tried) < encryptionInterval {
+		return true
+	}
+	e.tried = time.Now()
+
+	// A broker that is down may return without the secret, and could then not copy its partitions.
+	cluster := m.o.Broker.Metadata.Cluster()
+	if len(m.o.Brokers()) < len(cluster.Brokers) || len(m.o.Broker.Metadata.Fenced(cluster)) > 0 {
+		return true
+	}
+
+	ctx, cancel := context.WithTimeout(m.ctx, sourceTimeout)
+	defer cancel()
+	for _, link := range plain {
+		err := m.encryptSecretsOf(ctx, link)
+		if err == nil {
+			m.log.Info("encrypted the credentials of a link", "link", link.Name)
+			continue
+		}
+		if err.Error() != e.failure {
+			e.failure = err.Error()
+			m.log.Info("cannot encrypt the credentials of links yet", "err", err)
+		}
+		break
+	}
+	return true
+}
+
+func (m *Manager) encryptSecretsOf(ctx context.Context, link state.LinkNode) error {
+	c := m.o.Broker.Config.Load()
+	secrets, err := link.DecodeSecrets(c)
+	if err != nil {
+		return err
+	}
+	var probe checkRequest
+	if err := probe.SetSecrets(c, secrets); err != nil {
+		return err
+	}
+	if _, err := askAll[struct{}](ctx, m, checkCommand, probe); err != nil {
+		return err
+	}
+
+	return m.store.update(ctx, func(next *state.Tree) error {
+		stored := next.Links[link.Name]
+		if stored.ID != link.ID || stored.Secrets != link.Secrets {
+			return errLinkChanged
+		}
+		stored.Secrets, stored.Encrypted = probe.Secrets, probe.Encrypted
+		next.Links[link.Name] = stored
+		return nil
+	})
+}
