@@ -51,13 +51,21 @@ func (r *restorer) serveAccess(ctx context.Context, q RestoreRequest) (AccessCha
 	if err != nil {
 		return AccessChange{}, err
 	}
-	plan, _, err := r.choose(ctx, settings, &q)
+	plan, s, err := r.choose(ctx, settings, &q)
+	if err == nil {
+		err = r.checkAuthorizer(&q, s)
+	}
 	if err != nil {
 		return AccessChange{}, err
 	}
 
+	// Without an authorizer, the operator has either accepted an open topic, or the snapshot has no ACL.
+	isOpen := !r.o.Config.Load().HasAuthorizer()
 	change, err := r.compareWithToday(ctx, settings, plan)
-	if err != nil {
+	switch {
+	case isOpen && (q.WithoutACLs || err != nil):
+		return AccessChange{}, nil
+	case err != nil:
 		return AccessChange{Unknown: err.Error()}, nil
 	}
 	return change, nil

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,18 @@ import (
 )
 
 // This file finds the ACLs and delays of a snapshot that would have no effect after its restore.
+
+// ErrNoAuthorizer rejects the restore of a backup with ACLs into a cluster that would not enforce them.
+var ErrNoAuthorizer = errors.New("the backup has ACLs, but this cluster has no authorizer, so every client could read the restored records; " +
+	"set authorizer.class.name on the brokers, or add --without-acls")
+
+// checkAuthorizer applies to one topic too. Even without an ACL of its own, the original was closed to most users.
+func (r *restorer) checkAuthorizer(q *RestoreRequest, s *snapshot) error {
+	if len(s.ACLs) > 0 && !r.o.Config.Load().HasAuthorizer() && !q.WithoutACLs {
+		return ErrNoAuthorizer
+	}
+	return nil
+}
 
 // checkSlashACLs rejects a cluster's restore while some broker would ignore a Deny on a name with a slash.
 // The restored cluster would be more open than its original.

@@ -212,7 +212,7 @@ func (c *busyCluster) crashAndRecoverANode() {
 
 // restore returns a new node of a binary, on which the backup has been restored.
 func (c *busyCluster) restore(program string) *fixture.Cluster {
-	restored := fixture.New(c.t, 1)
+	restored := fixture.New(c.t, 1, fixture.With("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"))
 	restored.Node(1).Binary = program
 	restored.Start(restored.Nodes...)
 
