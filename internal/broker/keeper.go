@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -45,7 +46,12 @@ func (b *Broker) openKeeper(context.Context) error {
 		if zkauth.BypassesAuthorizer(c, o) {
 			b.log.Warn("embedded ZooKeeper accepts unauthenticated clients, which the authorizer does not restrict", "address", b.info.Keeper)
 		}
-		b.serveKeeper(socket, nil)
+		if c.IsSet("keeper.listen") {
+			b.serveKeeper(socket, nil)
+		} else {
+			b.defaultKeeperPort = socket
+			b.onClose("keeper's default port", closeOnce(socket))
+		}
 	}
 
 	if listen := c.String("keeper.ssl.listen"); listen != "" {
@@ -55,6 +61,38 @@ func (b *Broker) openKeeper(context.Context) error {
 		}
 		b.serveKeeper(socket, secure)
 	}
+	return nil
+}
+
+// serveDefaultKeeperPort follows readDynamicConfig. By default there is no port where clients are restricted,
+// because whoever can write znodes can lift that, and a dynamic config can restrict them too.
+func (b *Broker) serveDefaultKeeperPort(context.Context) error {
+	socket := b.defaultKeeperPort
+	if socket == nil {
+		return nil
+	}
+	isWanted := func(c *config.Broker) bool { return c.String("keeper.listen") != "" }
+	if !isWanted(b.config.Load()) {
+		b.info.Keeper = ""
+		return socket.Close()
+	}
+
+	served := b.serveKeeper(socket, nil)
+	closePort := sync.OnceFunc(func() {
+		_ = socket.Close() // fails only if the broker is stopping
+		<-served
+		if server, ok := b.voters.Local().(*keeper.Server); ok { // a voter has no default port
+			server.ClosePlaintextConnections()
+		}
+		b.log.Info("closed the embedded ZooKeeper's port, because clients must now log in; keeper.listen keeps it open")
+	})
+	follow := func(_, now *config.Broker) {
+		if !isWanted(now) {
+			closePort()
+		}
+	}
+	b.config.Subscribe(follow)
+	follow(nil, b.config.Load())
 	return nil
 }
 
@@ -90,9 +128,9 @@ func (b *Broker) openVoters(c *config.Broker, k keeper.Options) (err error) {
 // because the leader's server reaches its own limit first.
 const peerConnections = 64
 
-// serveKeeper serves the embedded ZooKeeper at a socket until the broker stops,
-// over TLS if secure is not nil.
-func (b *Broker) serveKeeper(socket net.Listener, secure *tls.Config) {
+// serveKeeper serves the embedded ZooKeeper at a socket until the broker stops or the socket is closed,
+// over TLS if secure is not nil. The channel is closed once it accepts no more connections.
+func (b *Broker) serveKeeper(socket net.Listener, secure *tls.Config) <-chan struct{} {
 	serve := b.voters.Local().Serve
 	if secure != nil {
 		serve = func(l net.Listener) error { return b.voters.Local().ServeTLS(l, secure) }
@@ -100,7 +138,7 @@ func (b *Broker) serveKeeper(socket net.Listener, secure *tls.Config) {
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		if err := serve(socket); err != nil && b.ctx.Err() == nil {
+		if err := serve(socket); err != nil && b.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) {
 			b.fail(fmt.Errorf("embedded ZooKeeper: %w", err))
 		}
 	}()
@@ -109,6 +147,7 @@ func (b *Broker) serveKeeper(socket net.Listener, secure *tls.Config) {
 		<-served
 		return err
 	})
+	return served
 }
 
 func sessionTimeout(c *config.Broker) time.Duration {

@@ -43,7 +43,7 @@ var clusterDefinitions = []Definition{
 	def("inter.broker.protocol.version", TypeString, "3.9-IV0", metadataVersion, Medium, ReadOnly,
 		"Inter-broker protocol version, 2.4 to 3.9; must not be newer than the oldest broker."),
 	def("keeper.dir", TypeString, "barnabas-data/keeper", anything, High, ReadOnly,
-		"Data directory of the embedded ZooKeeper.").ours(),
+		"Data directory of the embedded ZooKeeper. If log.dirs is set, a new node's default is "+KeeperSubdirectory+" in the first of them.").ours(),
 	def("keeper.listen", TypeString, "127.0.0.1:2181", anything, High, ReadOnly,
 		"Address of the embedded ZooKeeper, host:port; empty opens no port, and is the default with process.roles, an authorizer, or a listener that needs a login.").ours(),
 	def("keeper.ssl.keystore.location", TypeString, null, anything, Medium, ReadOnly,

@@ -165,21 +165,29 @@ func (b *Broker) RestrictsClients() bool {
 // checkControllerLogin rejects a controller listener through which anyone could lift the restrictions of
 // clients. A sole voter does not need that listener, and keeps it closed instead.
 func (b *Broker) checkControllerLogin(p *problems) {
-	q := b.quorum
-	if q == nil || b.OwnsKeeper() || !b.RestrictsClients() || b.Bool(AllowUnauthenticated) {
+	if b.OwnsKeeper() || !b.RestrictsClients() || b.Bool(AllowUnauthenticated) {
 		return
 	}
-
-	listeners := q.Listeners
-	if b.BrokerOnly() && q.Protocol != SSL { // only a voter knows whether it requires certificates
-		listeners = []Listener{{Name: q.ListenerName, Protocol: q.Protocol}}
-	}
-	for _, l := range listeners {
-		p.conflict(b.Authenticates(l), controllerListeners, fmt.Sprintf("the controller listener %s has no authentication, although clients are "+
+	for _, l := range b.controllerListenersWithoutLogin() {
+		p.add(Conflict, controllerListeners, fmt.Sprintf("the controller listener %s has no authentication, although clients are "+
 			"authenticated or authorized, so whoever reaches its port can change ACLs and passwords. To start all the same, set %s=true. "+
 			"Then secure it as in docs/operate/scaling/quorum.md#changing-the-controller-listener, since a change in place splits a running quorum",
 			l.Name, AllowUnauthenticated))
 	}
+}
+
+// controllerListenersWithoutLogin returns those that this node opens or connects to.
+func (b *Broker) controllerListenersWithoutLogin() []Listener {
+	q := b.quorum
+	if q == nil {
+		return nil
+	}
+
+	listeners := slices.Clone(q.Listeners)
+	if b.BrokerOnly() && q.Protocol != SSL { // only a voter knows whether it requires certificates
+		listeners = []Listener{{Name: q.ListenerName, Protocol: q.Protocol}}
+	}
+	return slices.DeleteFunc(listeners, b.Authenticates)
 }
 
 func (b *Broker) deriveQuorum(p *problems) *Quorum {

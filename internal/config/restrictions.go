@@ -179,11 +179,19 @@ func (b *Broker) checkAccess(p *problems) {
 	b.checkControllerLogin(p)
 }
 
-// checkNewRestrictions rejects a change after which a further restriction is ignored. One that is
-// already stored does not stand in the way of other changes.
+// checkNewRestrictions rejects a change after which a further restriction is ignored, or can be lifted through the
+// controller listener. One that is already stored does not stand in the way of other changes.
 func (b *Broker) checkNewRestrictions(p *problems, next *Broker) {
 	before := b.IgnoredRestrictions()
 	for _, w := range next.IgnoredRestrictions() {
 		p.conflict(slices.Contains(before, w), w.Key, w.Text)
+	}
+
+	// A node opens its controller listener before it can read dynamic configs, so they cannot close it.
+	if !b.RestrictsClients() && next.RestrictsClients() && !b.Bool(AllowUnauthenticated) {
+		for _, l := range b.controllerListenersWithoutLogin() {
+			p.add(Conflict, controllerListeners, fmt.Sprintf("the controller listener %s has no authentication, so whoever reaches its port "+
+				"could lift this restriction of clients. Secure that listener first, or restart with %s=true", l.Name, AllowUnauthenticated))
+		}
 	}
 }

@@ -160,3 +160,29 @@ func TestTheDefaultZooKeeperPortIsClosedWhereClientsAreRestricted(t *testing.T) 
 		}
 	}
 }
+
+func TestNoDynamicConfigRestrictsClientsBesideAnOpenControllerListener(t *testing.T) {
+	const (
+		tls    = " listener.security.protocol.map=PLAINTEXT:SSL,C:PLAINTEXT"
+		alone  = kraftNode + "controller.quorum.voters=2000@me:2" + tls
+		voter  = kraftNode + "controller.quorum.voters=1@a:2,2@b:2,2000@me:2" + tls
+		change = "listener.name.plaintext.ssl.client.auth=required"
+	)
+	for settings, rejected := range map[string]bool{
+		alone: true,
+		voter: true,
+		voter + " process.roles=broker node.id=4":                                true,
+		voter + " " + AllowUnauthenticated + "=true":                             false,
+		voter + " listener.security.protocol.map=PLAINTEXT:SSL,C:SASL_PLAINTEXT": false,
+		alone + " " + aclAuthorizer:                                              false, // it has kept the listener closed
+	} {
+		r := check(settings)
+		if len(r.Errors) > 0 {
+			t.Fatalf("%s: errors = %v, want none", settings, r.Errors)
+		}
+		_, err := r.Config.Alter(pairs(change), nil, Machine{})
+		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), AllowUnauthenticated+"=true") {
+			t.Errorf("%s: error = %v, want one that names %s: %t", settings, err, AllowUnauthenticated, rejected)
+		}
+	}
+}

@@ -81,6 +81,17 @@ func (s *Server) evictIdleLocked(now time.Time) bool {
 	return true
 }
 
+// ClosePlaintextConnections closes those that [Server.Serve] has accepted, which outlive its listener.
+func (s *Server) ClosePlaintextConnections() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.mu.conns {
+		if _, secure := c.nc.(*tls.Conn); c.usage.outside && !c.usage.evicted && !secure {
+			s.evictLocked(c)
+		}
+	}
+}
+
 // evictLocked closes a connection without sending its output.
 func (s *Server) evictLocked(c *conn) {
 	c.usage.evicted, c.mustClose = true, true
