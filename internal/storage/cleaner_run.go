@@ -99,7 +99,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	r.txns = compact.NewTransactions()
 
 	// A client may still retry batches that this pass removes, and the log must recognize them as duplicates.
-	if err := l.backfillBeforeRemoval(); err != nil {
+	if err := l.backfillBeforeRemoval(end); err != nil {
 		return segment.Stale(err)
 	}
 	if err := r.syncBeforeCleaning(); err != nil {

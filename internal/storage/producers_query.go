@@ -49,13 +49,8 @@ func (l *Log) HasBatch(b record.Batch) bool {
 
 	l.lockIdle()
 	defer l.mu.Unlock()
-	for {
-		_, found := l.mu.producers.Duplicate(b)
-		if found || !l.mu.producers.MayRepeat(b) {
-			return found
-		}
-		l.backfillLocked() // as in appendLocked
-	}
+	_, found := l.findDuplicateLocked(b)
+	return found
 }
 
 // IsNextBatch reports whether a client's batch directly follows the last one that the log has of its producer.

@@ -132,7 +132,7 @@ func TestBatchesBeforeASnapshotAreBackfilledWhenTheyAreNeeded(t *testing.T) {
 			l, _ = m.Log(tp0)
 			l.SetConfig(cfg)
 			must(t, l.ready())
-			if l.mu.producers.Snapshot == 0 {
+			if l.mu.producers.OmittedBelow() == 0 {
 				t.Fatal("loading did not leave the batches before the snapshot unread")
 			}
 			oldest, size := int32(batches-producerstate.CachedBatches), l.Size()
@@ -153,6 +153,48 @@ func TestBatchesBeforeASnapshotAreBackfilledWhenTheyAreNeeded(t *testing.T) {
 				expectAt(t, int64(seq), true)(produce(t, l, 1, 0, seq, 1))
 			}
 			expectErr(t, ErrOutOfOrderSequence, wire.OutOfOrderSequenceNumber)(produce(t, l, 1, 0, oldest-1, 1))
+		})
+	}
+}
+
+// Each producer's five batches in flight are as large as the topic allows, and lie between those of the others.
+func TestLargeBatchesOfSeveralProducersAreRecognizedAfterARestart(t *testing.T) {
+	const producers, rounds = 3, producerstate.CachedBatches + 1
+	value := strings.Repeat("v", 1_000_000)
+	for _, first := range []string{"nothing", "retention"} {
+		t.Run(first, func(t *testing.T) {
+			mem, c := vfs.NewMem(), newClock()
+			m := open(t, options(t, mem, c))
+			cfg := topicConfig(t, "segment.bytes", "4000000", "retention.bytes", "1")
+			l := create(t, m, cfg)
+			send := func(id int64, sequence int32) (AppendInfo, error) {
+				o := record.BatchOptions{LeaderEpoch: -1, Producer: &record.Producer{ID: id, Sequence: sequence}}
+				return l.Append(AppendRequest{Records: batch(t, o, 1, c.Now().UnixMilli(), value), LogAppendTime: -1})
+			}
+			for offset := range int64(producers * rounds) {
+				expectAt(t, offset, false)(send(offset%producers, int32(offset/producers)))
+			}
+			must(t, m.Close())
+
+			m = open(t, options(t, mem, c))
+			defer m.Close()
+			l, _ = m.Log(tp0)
+			l.SetConfig(cfg)
+			must(t, l.ready())
+			if first == "retention" {
+				l.SetHighWatermark(producers * rounds)
+				must(t, l.retain(c.Now().UnixMilli()))
+				if l.StartOffset() <= producers {
+					t.Fatalf("start offset = %d, want one beyond a batch that is retried", l.StartOffset())
+				}
+			}
+
+			for id := range int64(producers) {
+				for sequence := int32(1); sequence < rounds; sequence++ {
+					expectAt(t, int64(sequence)*producers+id, true)(send(id, sequence))
+				}
+				expectErr(t, ErrOutOfOrderSequence, wire.OutOfOrderSequenceNumber)(send(id, 0))
+			}
 		})
 	}
 }

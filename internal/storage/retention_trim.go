@@ -156,7 +156,7 @@ func (t *trim) run(limit expiry, now int64) error {
 	if err := t.seal(now); err != nil {
 		return err
 	}
-	if err := l.backfillBeforeRemoval(); err != nil {
+	if err := l.backfillBeforeRemoval(t.start); err != nil {
 		return err
 	}
 	if err := t.raiseStart(limit); err != nil {

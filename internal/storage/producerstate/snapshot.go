@@ -87,7 +87,7 @@ func Decode(b []byte) (*State, error) {
 			coordinatorEpoch: u32(34), txnFirst: u64(38),
 		}
 		if last := (Batch{lastSeq: u32(10), LastOffset: u64(14), delta: u32(22), Timestamp: u64(26)}); last.LastOffset >= 0 {
-			e.batches[0], e.n = last, 1
+			e.batches[0], e.n, e.partial = last, 1, true
 		}
 
 		id := u64(0)

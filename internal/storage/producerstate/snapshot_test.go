@@ -17,7 +17,7 @@ func TestSnapshotCodec(t *testing.T) {
 	if b := p.Encode(); len(b) != 10 {
 		t.Fatalf("size of an empty snapshot = %d, want 10", len(b))
 	}
-	p.put(7, &producer{epoch: 2, n: 1, coordinatorEpoch: 5, lastTimestamp: 99, txnFirst: 4, batches: [5]Batch{{10, 20, 3, 99}}})
+	p.put(7, &producer{epoch: 2, n: 1, partial: true, coordinatorEpoch: 5, lastTimestamp: 99, txnFirst: 4, batches: [5]Batch{{10, 20, 3, 99}}})
 	good := p.Encode()
 	got, err := Decode(good)
 	must(t, err)

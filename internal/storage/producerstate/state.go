@@ -49,6 +49,7 @@ func (b Batch) firstSeq() int32 {
 type producer struct {
 	epoch            int16
 	n                int8
+	partial          bool                 // it comes from a snapshot, which has only the last batch
 	batches          [CachedBatches]Batch // the oldest first, n of them
 	coordinatorEpoch int32
 	lastTimestamp    int64
@@ -66,7 +67,6 @@ type openTxn struct {
 // State is the state of all producers of a log.
 type State struct {
 	byID         map[int64]*producer
-	Snapshot     int64     // offset of the source snapshot, which has only last batches; 0 if none
 	ongoing      []openTxn // by first offset
 	unreplicated []openTxn // ended, the marker not below the high watermark yet
 	awaited      []awaited // of producers that byID lacks, the oldest first
@@ -222,7 +222,7 @@ func (p *State) Apply(b record.Batch, m Marker) (done Ended, ok bool) {
 		p.put(id, e)
 	}
 	if epoch := b.ProducerEpoch(); epoch != e.epoch {
-		e.epoch, e.n = epoch, 0
+		e.epoch, e.n, e.partial = epoch, 0, false
 	}
 
 	if b.Control() {
@@ -316,19 +316,31 @@ func (p *State) Expire(since int64) {
 	p.forgetAwaited(func(a awaited) bool { return a.since <= since })
 }
 
-// MayRepeat reports whether b, which matches no cached batch, is out of sequence and
-// may repeat a batch that the snapshot omitted.
-func (p *State) MayRepeat(b record.Batch) bool {
+// MayRepeat reports whether b, which matches no cached batch, may repeat one that the snapshot omitted.
+// That batch would lie below the returned offset.
+func (p *State) MayRepeat(b record.Batch) (below int64, may bool) {
 	e := p.byID[b.ProducerID()]
-	return e != nil && p.lacks(e) && e.epoch == b.ProducerEpoch() && !inSequence(e.batches[e.n-1].lastSeq, b.BaseSequence())
+	if e == nil || !e.lacksBatches() || e.epoch != b.ProducerEpoch() {
+		return 0, false
+	}
+
+	// Sequences wrap, so the nearer direction decides which of two is the earlier one.
+	behind := (e.batches[0].firstSeq() - b.BaseSequence()) & math.MaxInt32
+	return e.batches[0].FirstOffset(), 0 < behind && behind < 1<<30
 }
 
-// lacks reports whether the log may hold batches of a producer that the snapshot
-// omitted.
-func (p *State) lacks(e *producer) bool {
-	// A corrupt header can leave a negative offset, for which an append would backfill without end.
-	return p.Snapshot > 0 && e.n > 0 && e.n < CachedBatches && e.batches[0].LastOffset < p.Snapshot
+// OmittedBelow returns the offset below which all batches lie that the snapshot omitted, or 0 if there are none.
+func (p *State) OmittedBelow() (offset int64) {
+	for _, e := range p.byID {
+		if e.lacksBatches() {
+			offset = max(offset, e.batches[0].FirstOffset())
+		}
+	}
+	return offset
 }
+
+// lacksBatches reports whether the log may hold batches of the producer that the snapshot omitted.
+func (e *producer) lacksBatches() bool { return e.partial && 0 < e.n && e.n < CachedBatches }
 
 // precede inserts older batches before the cached ones, as many as fit.
 func (e *producer) precede(older []Batch) {
@@ -341,13 +353,20 @@ func (e *producer) precede(older []Batch) {
 	e.n += int8(len(older))
 }
 
-// Backfill adds the batches that the snapshot omitted. older is the state that results
-// from the batches just before the snapshot's offset.
-func (p *State) Backfill(older *State) {
-	for id, e := range p.byID {
-		if old := older.byID[id]; old != nil && old.epoch == e.epoch && p.lacks(e) {
+// Backfill adds the batches that the snapshot omitted. older is the state that results from the batches
+// just before the offset end. A producer whose cached batches begin later may have others in between, and is skipped.
+func (p *State) Backfill(older *State, end int64) {
+	for id, old := range older.byID {
+		e := p.byID[id]
+		if e != nil && e.lacksBatches() && e.epoch == old.epoch && e.batches[0].FirstOffset() <= end {
 			e.precede(old.batches[:old.n])
 		}
 	}
-	p.Snapshot = 0
+}
+
+// EndBackfill notes that the log has no further batches of a producer to offer.
+func (p *State) EndBackfill(id int64) {
+	if e := p.byID[id]; e != nil {
+		e.partial = false
+	}
 }

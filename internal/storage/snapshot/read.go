@@ -86,7 +86,6 @@ func (f *Files) Load(found Found, log *slog.Logger) (*producerstate.State, int64
 			p, err := f.Read(offset)
 			if err == nil {
 				state = p
-				state.Snapshot = offset
 				f.newest = offset
 				f.unsynced = !found.Clean || removed // a clean shutdown syncs only its newest
 				break
