@@ -15,11 +15,24 @@ import (
 // Groups runs the groups of this broker.
 type Groups = coordinator.Runtime[*groups.Machine]
 
-// askGroup is Coordinators.AtGroup for a request that concerns one group and may wait long. respond
-// and fail run on the connection's writing goroutine and must end the request.
-func (b *Broker) askGroup(q *Request, id string, respond func(response any), fail func(code wire.Code),
-	decide func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects)) {
+// groupDecision handles a request in its group's state machine.
+type groupDecision func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects)
+
+// askGroup is Coordinators.AtGroup for a request that concerns one group, and waits only until the group's records are
+// committed. respond and fail run on the connection's writing goroutine and must end the request.
+func (b *Broker) askGroup(q *Request, id string, respond func(response any), fail func(code wire.Code), decide groupDecision) {
+	b.atGroup(q, id, b.groupCaller(q, id, respond, fail), decide)
+}
+
+// awaitMembers is askGroup for a request that also waits for other members. A shutdown cancels it at once,
+// since it reads no further request of theirs.
+func (b *Broker) awaitMembers(q *Request, id string, respond func(response any), fail func(code wire.Code), decide groupDecision) {
 	c := b.groupCaller(q, id, respond, fail)
+	q.Cancel, q.Abandon = q.Abandon, nil
+	b.atGroup(q, id, c, decide)
+}
+
+func (b *Broker) atGroup(q *Request, id string, c coordinator.Caller, decide groupDecision) {
 	call := func(m *groups.Machine, now time.Time, out *coordinator.Effects) { decide(m, c, now, out) }
 	if q.Key == int16(kmsg.Heartbeat) {
 		if partition, ok := b.Coordinators.GroupPartition(id); ok {
@@ -30,7 +43,7 @@ func (b *Broker) askGroup(q *Request, id string, respond func(response any), fai
 	b.Coordinators.AtGroup(id, c, call)
 }
 
-// groupCaller returns the caller of askGroup, and makes the request cancelable.
+// groupCaller returns the caller of askGroup, and sets the request's Abandon.
 func (b *Broker) groupCaller(q *Request, id string, respond func(response any), fail func(code wire.Code)) coordinator.Caller {
 	var ended atomic.Bool
 	once := func(f func()) {
@@ -42,7 +55,7 @@ func (b *Broker) groupCaller(q *Request, id string, respond func(response any), 
 		OnResponse: func(r any) { once(func() { respond(r) }) },
 		OnFailure:  func(code wire.Code) { once(func() { fail(code) }) },
 	}
-	q.Cancel = func() {
+	q.Abandon = func() {
 		if partition, ok := b.Coordinators.GroupPartition(id); ok {
 			b.Groups.Forget(partition, c)
 		}

@@ -51,8 +51,12 @@ func (b *Broker) handleLocal(ctx context.Context, r kmsg.Request, clientID strin
 		case f := <-resumed:
 			f(q)
 		case <-canceled:
-			if canceled = nil; q.Cancel != nil {
+			canceled = nil
+			if q.Cancel != nil {
 				q.Cancel()
+			}
+			if q.Abandon != nil {
+				q.Abandon()
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"math"
 	"slices"
 	"sync"
@@ -19,6 +20,7 @@ type pendingAck struct {
 	part   *replica.Partition
 	offset int64 // exclusive
 	at     int   // position of the error code in the response
+	ledIn  int32 // as in produced
 	ended  bool
 }
 
@@ -44,7 +46,7 @@ func (p *producing) awaitAcks() {
 	q, waits, timeout := p.q, p.waits, time.Duration(p.timeout)*time.Millisecond
 	d := &delayedProduce{b: p.b, q: q, start: p.start}
 	d.mu.waits, d.mu.left = waits, len(waits)+1 // one for this function
-	q.Cancel = d.expire
+	q.Abandon = d.expire
 	q.ReleaseFrame()
 	await := (*replica.Partition).Await
 	if p.acks == 1 {
@@ -68,8 +70,32 @@ func (p *producing) awaitAcks() {
 	d.endIfOverLocked()
 }
 
+// awaitsSuccessor reports whether the next leader decides the result of a write, in place of code. The producer
+// would retry after NOT_LEADER_OR_FOLLOWER, although that leader may have its records.
+func awaitsSuccessor(part *replica.Partition, ledIn int32, code wire.Code) bool {
+	return code == wire.NotLeaderOrFollower && ledIn != noEpoch && part.FollowsInSync()
+}
+
 // Acked is called when one wait has ended.
 func (d *delayedProduce) Acked(i int, code wire.Code) {
+	d.mu.Lock()
+	w := d.mu.waits[i]
+	d.mu.Unlock()
+
+	deferred := awaitsSuccessor(w.part, w.ledIn, code) && d.b.Tasks.Go(func(ctx context.Context) {
+		if w.part.AwaitSuccessor(ctx, w.ledIn, w.offset) {
+			d.settle(i, wire.None)
+		} else {
+			d.settle(i, code)
+		}
+	})
+	if !deferred {
+		d.settle(i, code)
+	}
+}
+
+// settle gives one partition its result.
+func (d *delayedProduce) settle(i int, code wire.Code) {
 	d.mu.Lock()
 	if w := &d.mu.waits[i]; !w.ended && !d.mu.over {
 		w.ended = true
@@ -186,6 +212,20 @@ func (p *producing) awaitComparison(part *replica.Partition) {
 		limit = min(limit, time.Duration(p.timeout)*time.Millisecond)
 	}
 	for (part.DelaysAppend(p.acks == -1) || p.b.resumesSoon(part)) && time.Since(p.q.Received) < limit {
+		p.q.Conn.quota.exempt = true // waiting is not processing time
+		time.Sleep(comparisonPoll)
+	}
+}
+
+// awaitAdmission waits while a stopping broker hands over its leadership, and reports whether the append is admitted.
+// The rejection that follows a handover names the new leader. An earlier one would use up the producer's retries.
+func (p *producing) awaitAdmission(part *replica.Partition) bool {
+	for {
+		answer := part.Admit()
+		limit := min(replica.MaxAppendDelay, timeoutOrDefault(p.timeout))
+		if answer != replica.Paused || time.Since(p.q.Received) >= limit {
+			return answer == replica.Admitted
+		}
 		p.q.Conn.quota.exempt = true // waiting is not processing time
 		time.Sleep(comparisonPoll)
 	}

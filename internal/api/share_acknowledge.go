@@ -146,16 +146,19 @@ func (s *sharing) awaitCommits(ctx context.Context) {
 	}
 }
 
-// finish runs the part of the request that waits. Its context ends with the connection.
-func (s *sharing) finish(f func(ctx context.Context)) {
-	waiting, cancel := context.WithCancel(context.Background())
-	s.q.Cancel = cancel
+// finish waits for the acknowledgements, and then calls respond. Both end with the connection. A shutdown ends
+// only the context of respond at once, since records whose acknowledgement fails are delivered again.
+func (s *sharing) finish(respond func(ctx context.Context)) {
+	committing, abandon := context.WithCancel(context.Background())
+	waiting, cancel := context.WithCancel(committing)
+	s.q.Cancel, s.q.Abandon = cancel, abandon
 	s.q.ReleaseFrame()
 	started := s.b.Tasks.Go(func(ctx context.Context) {
-		defer cancel()
-		defer context.AfterFunc(ctx, cancel)()
+		defer abandon()
+		defer context.AfterFunc(ctx, abandon)()
 		defer s.b.recoverPanic(s.q)
-		f(waiting)
+		s.awaitCommits(committing)
+		respond(waiting)
 	})
 	if !started {
 		s.q.Fail(ErrClosing)
@@ -219,10 +222,7 @@ func handleShareAcknowledge(b *Broker, q *Request) {
 	if s.acknowledge(); in.ShareSessionEpoch == delivery.CloseEpoch {
 		s.session.Close()
 	}
-	s.finish(func(ctx context.Context) {
-		s.awaitCommits(ctx)
-		q.Reply(s.acknowledgeResponse())
-	})
+	s.finish(func(context.Context) { q.Reply(s.acknowledgeResponse()) })
 }
 
 func (s *sharing) acknowledgeResponse() kmsg.Response {

@@ -48,7 +48,7 @@ func handleSyncGroup(b *Broker, q *Request) {
 	}
 	q.ReleaseFrame()
 
-	b.askGroup(q, in.Group,
+	b.awaitMembers(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.SyncGroupResponse)) },
 		func(code wire.Code) {
 			switch code {

@@ -228,6 +228,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.running.Go(func() { b.listeners.Run(b.ctx, s, b.member.Readvertise) })
 
 	b.onClose("server", func() error {
+		b.stopReplicating()
 		ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 		defer cancel()
 		defer context.AfterFunc(ctx, b.api.Tasks.Close)() // the server waits for running handlers

@@ -102,4 +102,6 @@
 //     against the rate, and nothing does while the high watermark waits for it.
 //  22. An empty follower keeps a higher shared start offset than its leader's only if their epochs show that
 //     it has had the records in between; see fetch_missed.go.
+//  23. While producers are paused, none that expects a response appends to a partition that another
+//     broker could take over; see handover.go.
 package replica

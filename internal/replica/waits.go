@@ -61,6 +61,9 @@ func (p *Partition) Acked(offset int64) (wire.Code, bool) {
 		return v.notLeaderCode(), true
 	}
 	hw := p.hw.Load()
+	if hw < offset && p.hasLostFollowers(v) {
+		return wire.NotLeaderOrFollower, true
+	}
 	if hw < offset {
 		return wire.None, false
 	}

@@ -48,6 +48,8 @@ type conn struct {
 	parkState parkState
 	attached  attachment
 
+	lastProduce time.Time // when that request last came; owned by the reading goroutine
+
 	accepted  time.Time
 	priority  atomic.Int32
 	probing   bool         // priority rests on probes alone; owned by the reading goroutine
@@ -142,10 +144,13 @@ func (c *conn) runReader(read func() error) {
 	c.mu.Lock()
 	c.mu.readErr = err
 	c.mu.Unlock()
-	c.drain()
+	wait := c.lingerTime()
+	if c.drain() && wait > 0 && c.s.stopping() {
+		c.linger(wait)
+	}
 	c.shut()
 	close(c.info.Done)
-	c.cancelWaits()
+	c.endWaits(true)
 }
 
 // handshake performs the TLS handshake on a TLS listener.
@@ -240,46 +245,6 @@ func (c *conn) waitForRoom() error {
 	}
 }
 
-// drain cancels the requests that wait. It then waits for the in-flight responses, for at most
-// Options.Stall or until the shutdown deadline.
-func (c *conn) drain() {
-	c.cancelWaits()
-	limit := time.NewTimer(c.s.o.Stall)
-	defer limit.Stop()
-	for {
-		c.mu.Lock()
-		over := c.mu.closing || c.mu.n == 0 && c.mu.turn == nobody // the turn's holder may be writing the last one
-		c.mu.Unlock()
-		if over {
-			return
-		}
-		select {
-		case <-c.room:
-		case <-limit.C:
-			return
-		case <-c.s.deadline:
-			return
-		}
-	}
-}
-
-// cancelWaits calls Cancel, at most once, for each request whose handler has returned without completing
-// it, so that a closing connection need not wait for their timeouts.
-func (c *conn) cancelWaits() {
-	var cancels []func()
-	c.mu.Lock()
-	for r := c.mu.first; r != nil; r = r.next {
-		if !r.done && !r.inHandler && r.Cancel != nil {
-			cancels = append(cancels, r.Cancel)
-			r.Cancel = nil
-		}
-	}
-	c.mu.Unlock()
-	for _, cancel := range cancels {
-		cancel()
-	}
-}
-
 // shut closes the connection and ends the writing goroutine. Requests that complete
 // later are recycled without a response.
 func (c *conn) shut() {
@@ -337,6 +302,9 @@ func (c *conn) handle(f frame) error {
 	r.api, r.frame, r.reuse = f.api, f.buf, f.api.Reuse
 	r.Received = time.Now()
 	c.active.Store(int64(r.Received.Sub(c.accepted)))
+	if f.api.Key == int16(kmsg.Produce) && f.api != api.SASLToken {
+		c.lastProduce = r.Received
+	}
 	if err := c.header(r, f); err != nil {
 		f.claim.Release()
 		r.recycle()

@@ -72,4 +72,6 @@
 //     precede authentication or may hold secrets are exempt: they are never spooled.
 //  9. A frame in the spool holds no budget, and waits for none until it is complete
 //     or the spool rejects it. No byte is lost when a write to the spool fails.
+//  10. Until the deadline of Close, a write that is stored gets its own result, and a
+//     producer gets time to read it before its connection is reset (drain.go).
 package server

@@ -215,9 +215,9 @@ func (s *Server) Connections() int {
 	return len(s.mu.conns)
 }
 
-// Close stops accepting and reading, and cancels the requests that wait. It lets running requests finish
-// until ctx ends, and then closes the remaining connections. It waits for their goroutines even after
-// ctx has ended. A second call returns at once.
+// Close stops accepting and reading, and cancels the requests that wait. It lets running requests and stored
+// writes finish until ctx ends, and then closes the remaining connections. It waits for their goroutines even
+// after ctx has ended. A second call returns at once.
 func (s *Server) Close(ctx context.Context) error {
 	s.mu.Lock()
 	if s.mu.closing {
