@@ -31,7 +31,7 @@ soak-age:
 soak-simulation:
 	BARNABAS_SIMULATION_SEEDS=300 $(TEST) -run '^TestSimulation$$' ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_MIRROR_SEEDS=500 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 3h \
-		-skip '^Test(Simulation|Bank|Backup|ARandomOperatorOfAStandby|RemovedSafeguardsAreFound|SlowDisks)$$' ./test/simulation | $(TALLY)
+		-skip '^Test(Simulation|Bank|Backup|ARandomOperatorOfAStandby|RemovedSafeguardsAreFound|.*SlowDisks)$$' ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_FILLING_SEEDS=500 BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -timeout 1h \
 		-run '^TestTheRunbookFreesDisks' ./test/simulation | $(TALLY)
 	$(RACE) -cpu=1 -timeout 2h ./test/simulation | $(TALLY)
@@ -53,6 +53,7 @@ soak-standby:
 	$(call simulate,TestARandomOperatorOfAStandby,$(STANDBY_TIME))
 soak-slow-disks soak-faults-default: TAGS = soak
 soak-slow-disks:
+	$(call simulate,TestCleanStopsBesideSlowDisks,20m)
 	$(call simulate,TestSlowDisks,1h)
 soak-faults-default:
 	$(call simulate,TestSimulation,1h)

@@ -107,6 +107,10 @@ func onIdleCluster(t *testing.T, seed uint64, f func(*client) error) {
 
 // onNewCluster runs f as soon as a cluster is healthy and has its topics.
 func onNewCluster(t *testing.T, seed uint64, f func(*client, *random) error) {
+	onNewClusterWith(t, seed, fsyncMode{}, f)
+}
+
+func onNewClusterWith(t *testing.T, seed uint64, fsync fsyncMode, f func(*client, *random) error) {
 	h := &history{}
 	var err error
 	synctest.Test(t, func(*testing.T) {
@@ -116,6 +120,7 @@ func onNewCluster(t *testing.T, seed uint64, f func(*client, *random) error) {
 		w := &world{ctx: ctx, history: h, totals: &totals{}, ledger: newLedger(), net: newNetwork(rng.fork(), time.Millisecond),
 			changes: make(chan struct{}), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
 		w.shares, w.remote = newShares(seed), newRemote(seed)
+		w.fsync = fsync
 		defer w.running.Wait()
 		defer cancel()
 		w.wakeClients()

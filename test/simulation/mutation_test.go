@@ -118,6 +118,13 @@ func TestRemovedSafeguardsAreFound(t *testing.T) {
 	}
 }
 
+func TestCleanStopsBesideSlowDisks(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), buildInstrumented(t), "-test.run=^TestCleanStopsDuplicateNothing$")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
 // TestSlowDisks runs the faults that need the instrumented build, among others.
 func TestSlowDisks(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), buildInstrumented(t), "-test.run=^TestSimulation$", "-test.timeout=0")
