@@ -40,6 +40,7 @@ func (b *Broker) newTransactions(c *config.Broker) {
 	b.transactions = coordinator.New(coordinator.Options[*txn.Machine]{
 		Topic:         topicname.Transactions,
 		FencedByEpoch: true,
+		Resumes:       (*txn.Machine).HasDecided,
 		New: func(partition, epoch int32) *txn.Machine {
 			conf := conf
 			conf.LostBelow = func() int64 { return b.reconciler.LostBelow(partition) }

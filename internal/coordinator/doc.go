@@ -38,4 +38,6 @@
 //     full batch, heartbeats then overtake the waiting events, despite invariant 1.
 //  8. With Options.FencedByEpoch, a machine outlasts only consecutive leader epochs
 //     of this broker. After a skipped one, the partition is reloaded in the new epoch.
+//  9. A machine that resumes commands from its loaded state starts only once the log is
+//     confirmed. A restarted leader may lack committed records, which it then adopts.
 package coordinator

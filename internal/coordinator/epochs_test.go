@@ -3,8 +3,10 @@ package coordinator_test
 import (
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/memlog"
@@ -46,6 +48,40 @@ func TestOnlyASkippedEpochReloadsAMachineThatCanBeFenced(t *testing.T) {
 
 			if !slices.Equal(loads, c.want) {
 				t.Errorf("loads with FencedByEpoch %t in epochs %v = %v, want %v", c.fenced, c.epochs, loads, c.want)
+			}
+		})
+	}
+}
+
+// restarted is a Log whose followers may have more records, until it is confirmed.
+type restarted struct {
+	coordinator.Log
+	confirmed *atomic.Bool
+}
+
+func (l restarted) Confirmed() bool { return l.confirmed.Load() }
+
+func TestOnlyAMachineThatResumesCommandsWaitsForItsLogToBeConfirmed(t *testing.T) {
+	for _, resumes := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := coordinator.New(coordinator.Options[*register]{
+				Topic: "t", Logger: slog.New(slog.DiscardHandler),
+				New:     func(_, _ int32) *register { return new(register) },
+				Resumes: func(*register) bool { return resumes },
+			})
+			defer r.Close()
+
+			log := restarted{new(memlog.Partition).Lead(), new(atomic.Bool)}
+			r.Elected(0, log)
+			<-time.After(time.Minute)
+			if _, loaded := r.Leads(0); loaded == resumes {
+				t.Errorf("with Resumes %t and an unconfirmed log: loaded = %t, want %t", resumes, loaded, !resumes)
+			}
+
+			log.confirmed.Store(true)
+			<-time.After(time.Second)
+			if _, loaded := r.Leads(0); !loaded {
+				t.Errorf("with Resumes %t, the machine is not loaded from a confirmed log", resumes)
 			}
 		})
 	}

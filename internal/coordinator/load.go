@@ -15,6 +15,8 @@ const (
 	// no append succeeds.
 	firstPause   = 100 * time.Millisecond
 	longestPause = 5 * time.Second
+	// confirmationPoll is how often a load checks Log.Confirmed, which also changes with time and broker failures.
+	confirmationPoll = 20 * time.Millisecond
 	// maxLoadBatch bounds a batch, packed and unpacked: no coordinator writes
 	// such large ones.
 	maxLoadBatch = 256 << 20
@@ -50,6 +52,9 @@ func (s *shard[M]) load(run uint64) {
 		l.result.machine = s.r.o.New(s.partition, log.Epoch())
 		l.result.err = l.all()
 		s.r.loads.Release()
+		if l.result.err == nil {
+			l.result.err = l.awaitConfirmation()
+		}
 		s.r.o.AwaitStamp() // the machine's first event compares stored times with the present
 		s.enqueue(event[M]{kind: loaded, run: run, result: l.result})
 	})
@@ -148,6 +153,27 @@ func (l *loader[M]) all() error {
 	if l.complaints > maxComplaints {
 		l.s.r.o.Logger.Warn("skipped corrupt or unknown records in coordinator partition",
 			"topic", l.s.r.o.Topic, "partition", l.s.partition, "count", l.complaints)
+	}
+	return nil
+}
+
+// awaitConfirmation holds back a machine that would act on its state without an append, until that state is
+// known to be the newest (invariant 9).
+func (l *loader[M]) awaitConfirmation() error {
+	resumes := l.s.r.o.Resumes
+	if resumes == nil || !resumes(l.result.machine) {
+		return nil
+	}
+
+	for !l.log.Confirmed() {
+		if !l.wanted() {
+			return errLoadEnded
+		}
+		select {
+		case <-time.After(confirmationPoll):
+		case <-l.s.r.stop:
+			return errLoadEnded
+		}
 	}
 	return nil
 }

@@ -23,6 +23,9 @@ type Log interface {
 	// may be truncated. If buf is too small for the first batch, Read returns a larger
 	// buffer.
 	Read(offset, upTo int64, buf []byte) (read []byte, err error)
+	// Confirmed reports whether the Log is known to have had every committed record from its beginning.
+	// After a restart, the followers may have more.
+	Confirmed() bool
 	// Epoch is the coordinator epoch: the leader epoch in which the Log was made.
 	Epoch() int32
 	// MaxBatch is the largest batch that may be appended, in bytes.
@@ -46,6 +49,8 @@ func (l leaderLog) Append(set []byte, verified int64) (int64, error) {
 func (l leaderLog) Bounds() (start, end int64) {
 	return l.Log().StartOffset(), l.Log().EndOffset()
 }
+
+func (l leaderLog) Confirmed() bool { return l.ConfirmedSince(l.since) }
 
 func (l leaderLog) Epoch() int32 { return l.since.LeaderEpoch }
 

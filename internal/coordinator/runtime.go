@@ -23,6 +23,8 @@ type Options[M Machine] struct {
 	// FencedByEpoch means that partitions reject the machine's commands once they have seen
 	// a later coordinator's epoch. See invariant 8. Optional.
 	FencedByEpoch bool
+	// Resumes, optional, reports whether a loaded machine will perform commands without appending first (invariant 9).
+	Resumes func(M) bool
 	// Perform executes the machines' commands, in order. It must not block. Optional if
 	// they issue none.
 	Perform func(partition int32, command any)

@@ -80,6 +80,21 @@ func (p *Partition) Comparing() bool {
 	return p.holdsLocked(false)
 }
 
+// ConfirmedSince reports whether the log had every committed record at a view of this leader. A log that may be stale
+// is confirmed once it would take an append with acks=all. The end of [Partition.Comparing] is too early, because
+// that waits only briefly for a member of the ISR, and also comes with too small an ISR.
+func (p *Partition) ConfirmedSince(since *View) bool {
+	p.role.RLock()
+	defer p.role.RUnlock()
+	if !p.view.Load().continues(since) {
+		return false
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.mayBeStale.Load() || !p.underMinLocked() && !p.holdsLocked(true)
+}
+
 // DelaysAppend reports whether a producer's append would be rejected only because of the
 // comparison, which is expected to end soon. The request should wait rather than fail.
 func (p *Partition) DelaysAppend(all bool) bool {

@@ -223,3 +223,32 @@ func TestAnAdoptedLastBatchTakesTheEpochOfAnEquallyLongLog(t *testing.T) {
 		}
 	})
 }
+
+// A transaction coordinator must not repeat markers from a log that a follower may continue.
+func TestARestartedLogIsConfirmedOnlyByItsWholeISR(t *testing.T) {
+	for name, followersEnd := range map[string]int64{"equal": 1, "longer": 2} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, all := restartedLeader(t, 1, 2)
+				p := all[0]
+				s.change(func() { s.epoch = 6 })
+				apply(t, p.m, 7, 1, s.id, state(0, 1, 6, 1, 2))
+				loaded := p.View()
+
+				elapse(comparisonWait)
+				if p.Comparing() || p.ConfirmedSince(loaded) {
+					t.Fatalf("before the follower's report: comparing = %t, confirmed = %t; want neither", p.Comparing(), p.ConfirmedSince(loaded))
+				}
+
+				p.Compare(2, 2, followersEnd)
+				elapse(time.Second)
+				if got, want := p.ConfirmedSince(loaded), name == "equal"; got != want {
+					t.Errorf("the log as it was loaded: confirmed = %t, want %t", got, want)
+				}
+				if !p.ConfirmedSince(p.View()) {
+					t.Error("the log is not confirmed after the comparison")
+				}
+			})
+		})
+	}
+}

@@ -201,6 +201,9 @@ func (l *Leader) Epoch() int32 { return l.epoch }
 // MaxBatch is coordinator.Log's.
 func (l *Leader) MaxBatch() int { return 16 << 10 }
 
+// Confirmed implements coordinator.Log. This log loses no committed record.
+func (l *Leader) Confirmed() bool { return true }
+
 // Read is coordinator.Log's.
 func (l *Leader) Read(offset, upTo int64, buf []byte) ([]byte, error) {
 	p := l.p

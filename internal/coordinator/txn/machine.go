@@ -178,6 +178,17 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 	out.Set(coordinator.Timer{Kind: expiryTimer}, now.Add(m.c.IDCheck))
 }
 
+// HasDecided reports whether Loaded would send markers. If the log lacked the completion of their
+// transaction, they would end the producer's next one.
+func (m *Machine) HasDecided() bool {
+	for _, t := range m.ids {
+		if t.decided() {
+			return true
+		}
+	}
+	return false
+}
+
 // send commands the markers of a transaction that is decided.
 func (m *Machine) send(t *transaction, out *coordinator.Effects) {
 	out.Perform(Send{TransactionalID: t.id, Partitions: t.partitions, Marker: coordinator.Marker{
