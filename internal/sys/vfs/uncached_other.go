@@ -3,3 +3,5 @@
 package vfs
 
 const directFlag = 0
+
+func directAlignment(int) int { return 0 }

@@ -3,10 +3,13 @@
 package storage
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -188,6 +191,56 @@ func TestABrokerOutlastsANeighborThatUsesUpTheInodes(t *testing.T) {
 	if got := c.Read("t", 0); len(got) != accepted+1 {
 		t.Fatalf("records read = %d, want %d", len(got), accepted+1)
 	}
+}
+
+// largeBlockDisk mounts ext4 on a device that takes direct I/O only in blocks of 16 KiB.
+func largeBlockDisk(t *testing.T) string {
+	image := filepath.Join(mountNew(t, "tmpfs", "size=400m", "tmpfs"), "image")
+	fixture.Check(t, os.WriteFile(image, nil, 0o600))
+	fixture.Check(t, os.Truncate(image, 384<<20))
+	device := strings.TrimSpace(real.Run(t, time.Minute, exec.Command("losetup", "--find", "--show", "--sector-size", "16384", image)))
+	defer real.Run(t, time.Minute, exec.Command("losetup", "--detach", device)) // it stays until it is unmounted
+
+	real.Run(t, time.Minute, exec.Command("mkfs.ext4", "-q", "-F", "-b", "16384", device))
+	return mountNew(t, "ext4", "defaults", device)
+}
+
+//tier:release needs a kernel whose ext4 has blocks that are larger than a page
+func TestUncachedFilesWorkOnADeviceWithLargeBlocks(t *testing.T) {
+	disk := largeBlockDisk(t)
+
+	// The redo file is written in blocks of 4 KiB.
+	name, content := filepath.Join(disk, "file"), vfs.AlignedBuffer(101<<12)
+	for i := range content {
+		content[i] = byte(i % 251)
+	}
+	written, err := vfs.CreateUncached(vfs.OS, name)
+	fixture.Check(t, err)
+	_, err = written.WriteAt(content, 0)
+	fixture.Check(t, errors.Join(err, written.Sync(), written.Close()))
+
+	read, err := vfs.OpenUncached(vfs.OS, name)
+	fixture.Check(t, err)
+	defer read.Close()
+	for _, offset := range []int{0, 1, 4096, 20_000, len(content) - 1} {
+		got := make([]byte, len(content)-offset)
+		if _, err := read.ReadAt(got, int64(offset)); err != nil || !bytes.Equal(got, content[offset:]) {
+			t.Errorf("reading from byte %d to the end: error = %v, want the file's content", offset, err)
+		}
+	}
+
+	// A reassignment that only removes a replica waits until the remaining one has scrubbed its log.
+	c := fixture.NewOn(t, fixture.Standalone, 2)
+	c.Node(1).Dir = filepath.Join(disk, "data")
+	c.Start(c.Nodes...)
+	c.AwaitLiveBrokers(2)
+	c.CreateTopicOn("t", []int32{1, 2}, "segment.bytes=1048576")
+	for range 3 {
+		c.Produce("t", "k="+strings.Repeat("v", 600_000))
+	}
+	c.Reassign("t", 1)
+	c.AwaitISR("t", 1, 1)
+	fixture.Lacks(t, c.Node(1).Output(), "invalid argument")
 }
 
 // The kernel reports a failed write to the next syncfs, whichever program calls it and however late.
