@@ -153,6 +153,12 @@ func emptyTopic(r *request, in topicDeletion) (string, error) {
 	if errors.Is(err, kerr.PolicyViolation) && !explained {
 		err = invalid("%s", topics.ExplainPolicyViolation(in.Name))
 	}
+	if emptied.MayReturn != nil {
+		if err != nil {
+			return "", operation.Partly("Only some partitions were emptied. "+emptied.MayReturn.Error(), err)
+		}
+		return "", operation.Partly("The leaders have deleted the committed records.", invalid("%v", emptied.MayReturn))
+	}
 	if emptied.Caveat != "" {
 		return "Deleted the committed records of " + in.Name + ". " + emptied.Caveat, err
 	}

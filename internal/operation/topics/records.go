@@ -53,6 +53,8 @@ type Emptied struct {
 	Results []kadm.DeleteRecordsResponse
 	// Caveat names the partitions that are known to keep records, or is "".
 	Caveat string
+	// MayReturn is the result of CheckAbsentReplicas, which a caller reports as a failure.
+	MayReturn error
 }
 
 // Empty deletes all committed records of topics, and returns the results with the first failure. It
@@ -79,7 +81,7 @@ func Empty(ctx context.Context, k *kgo.Client, backup Backup, names ...string) (
 		err = operation.Partly("Only the records of "+strings.Join(deleted, ", ")+" were deleted.", err)
 	}
 
-	emptied := Emptied{Results: results}
+	emptied := Emptied{Results: results, MayReturn: CheckAbsentReplicas(ctx, k, results)}
 	if len(uncommitted) > 0 {
 		emptied.Caveat = fmt.Sprintf("The newest records of %s remain, because the leader has not committed them yet. "+
 			"Empty the topic again once its replicas are in sync.", strings.Join(uncommitted, ", "))

@@ -61,10 +61,22 @@ func runDeleteRecords(c *cli.Call) error {
 		}
 
 		printDeletionHints(c, results)
-		if err := printDeleted(c, results); err != nil || c.Script {
+		if err := printDeleted(c, results); err != nil {
 			return err
 		}
-		return c.Fail(deletionFailure(c, admin, results))
+
+		// Kafka's script exits with 0, and another partition's error would hide this one.
+		mayReturn := topics.CheckAbsentReplicas(c.Context, k, results)
+		if mayReturn != nil {
+			c.Warnf("%v", mayReturn)
+		}
+		if c.Script {
+			return nil
+		}
+		if err := deletionFailure(c, admin, results); err != nil || mayReturn == nil {
+			return c.Fail(err)
+		}
+		return cli.ErrReported
 	})
 }
 

@@ -2,9 +2,8 @@ package topic
 
 import (
 	"context"
-	"slices"
 
-	"barnabas/internal/operation"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +12,7 @@ import (
 // addEligible fills in the eligible leader replicas, which only a partition with replicas
 // outside its ISR can have. They stay unknown if the request fails, as it does on Kafka with ZooKeeper.
 func addEligible(ctx context.Context, k kmsg.Requestor, reports []topicReport) {
-	var topics []kmsg.DescribeTopicPartitionsRequestTopic
+	var names []string
 	wanted := map[wire.TopicPartition]*partitionReport{}
 	for _, r := range reports {
 		before := len(wanted)
@@ -23,43 +22,12 @@ func addEligible(ctx context.Context, k kmsg.Requestor, reports []topicReport) {
 			}
 		}
 		if len(wanted) > before {
-			topics = append(topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: r.Name})
+			names = append(names, r.Name)
 		}
 	}
 
-	// The request for each page repeats the names of all its topics.
-	for chunk := range slices.Chunk(topics, operation.ChunkSize) {
-		if readEligible(ctx, k, chunk, wanted) != nil {
-			return
-		}
-	}
-}
-
-// readEligible reads all pages of some topics into the wanted reports.
-func readEligible(ctx context.Context, k kmsg.Requestor, topics []kmsg.DescribeTopicPartitionsRequestTopic,
-	wanted map[wire.TopicPartition]*partitionReport) error {
-	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
-	request.Topics = topics
-	for {
-		page, err := request.RequestWith(ctx, k)
-		if err != nil {
-			return err
-		}
-		for _, t := range page.Topics {
-			if t.Topic == nil {
-				continue
-			}
-			for _, p := range t.Partitions {
-				if r := wanted[wire.TopicPartition{Topic: *t.Topic, Partition: p.Partition}]; r != nil {
-					r.ELR, r.LastKnownELR = p.EligibleLeaderReplicas, p.LastKnownELR
-				}
-			}
-		}
-
-		next := page.NextCursor
-		if next == nil {
-			return nil
-		}
-		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
+	found, _ := topics.Eligible(ctx, k, names)
+	for partition, r := range wanted {
+		r.ELR, r.LastKnownELR = found[partition].Replicas, found[partition].LastKnown
 	}
 }
