@@ -39,6 +39,7 @@ type identity struct {
 	stop     context.CancelFunc // cancels the probe
 	ours     bool
 	versions *peer.Versions // nil until the broker responds
+	latest   *peer.Versions // versions, or until then the result of the probe before
 }
 
 // all reports whether every live broker has identified itself as Barnabas.
@@ -137,7 +138,9 @@ func (k *identities) follow(ctx context.Context, cluster *metadata.Cluster, prob
 			r.stop()
 		}
 		ctx, cancel := context.WithCancel(ctx)
-		k.mu.known[broker.ID] = identity{since: broker.Since, epoch: cluster.ControllerEpoch, stop: cancel, ours: same && r.ours}
+		k.mu.known[broker.ID] = identity{
+			since: broker.Since, epoch: cluster.ControllerEpoch, stop: cancel, ours: same && r.ours, latest: r.latest,
+		}
 		probes.Go(func() {
 			defer cancel()
 			k.probe(ctx, broker)
@@ -179,6 +182,7 @@ func (k *identities) record(ctx context.Context, id int32, versions *peer.Versio
 	r := k.mu.known[id]
 	r.ours = versions.ExtensionLevel() > 0
 	r.versions = versions
+	r.latest = versions
 	k.mu.known[id] = r
 	if k.c.o.Identified != nil {
 		k.c.o.Identified(id, r.ours) // under the lock, so that the calls are in order

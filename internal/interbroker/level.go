@@ -27,6 +27,34 @@ func (c *Client) AwaitTier(ctx context.Context) (without []int32, err error) {
 	return c.awaitAll(ctx, (*peer.Versions).Tiers)
 }
 
+// AnyBacksUp reports whether another live broker has the backup's properties. A broker that has just started waits
+// for the first response of another, but only briefly, since a cluster without a backup must not depend on that.
+func (c *Client) AnyBacksUp(ctx context.Context) bool {
+	const patience, poll = time.Second, 10 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+
+	for {
+		backsUp, known := c.identities.anyBacksUp()
+		if known || len(c.o.Metadata.Cluster().Brokers) <= 1 || !pacing.Sleep(ctx, poll) {
+			return backsUp
+		}
+	}
+}
+
+// anyBacksUp goes by the latest response of each broker. known is false until there is one.
+func (k *identities) anyBacksUp() (backsUp, known bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, r := range k.mu.known {
+		if r.latest != nil {
+			known = true
+			backsUp = backsUp || r.latest.BacksUp()
+		}
+	}
+	return backsUp, known
+}
+
 // awaitAll waits until every other live broker has said that it has a feature, or one has said that it lacks it.
 // A broker that has just registered needs a moment for that. One that is down does not count, so that it
 // stops no change. The error wraps wire.RequestTimedOut.

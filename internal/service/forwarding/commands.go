@@ -3,7 +3,6 @@ package forwarding
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"barnabas/internal/cluster/controller"
@@ -43,7 +42,7 @@ type syncRequest struct {
 
 type deleteRequest struct {
 	Topics []Topic `json:"topics"`
-	// Timeout is set only by release 0.12.0, which leaves the wait for the backup to the controller.
+	// Timeout is always zero. Release 0.13.0 sends it, and an unknown field would be rejected.
 	Timeout time.Duration `json:"timeout"`
 }
 
@@ -99,10 +98,9 @@ var (
 	})
 )
 
-// Handle adds the handlers with which this broker serves the others while it is the controller. backUp
-// returns nil once the backup has the topics.
-func (f *Forwarder) Handle(handlers command.Handlers, own Operations, backUp func(context.Context, []Topic) error, log *slog.Logger) {
-	s := server{own, backUp, log}
+// Handle adds the handlers with which this broker serves the others while it is the controller.
+func (f *Forwarder) Handle(handlers command.Handlers, own Operations, log *slog.Logger) {
+	s := server{own, log}
 	command.Handle(handlers, syncCommand, f.serveSync)
 	command.Handle(handlers, deleteCommand, s.deleteTopics)
 	command.Handle(handlers, growCommand, s.createPartitions)
@@ -123,18 +121,11 @@ func (f *Forwarder) serveSync(ctx context.Context, in syncRequest) (struct{}, er
 
 // server is the controller's end of a Remote.
 type server struct {
-	own    Operations
-	backUp func(context.Context, []Topic) error
-	log    *slog.Logger
+	own Operations
+	log *slog.Logger
 }
 
 func (s server) deleteTopics(ctx context.Context, in deleteRequest) ([]*service.Error, error) {
-	if in.Timeout > 0 {
-		if err := s.backUp(ctx, in.Topics); err != nil {
-			return slices.Repeat([]*service.Error{service.Reject(wire.KafkaStorageError, err.Error())}, len(in.Topics)), nil
-		}
-	}
-
 	results := make([]*service.Error, len(in.Topics))
 	for i, err := range s.own.DeleteTopics(ctx, in.Topics) {
 		results[i] = service.ToError(s.log, "deleting topic "+in.Topics[i].Name, err)
