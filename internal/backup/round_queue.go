@@ -94,7 +94,7 @@ func (r *round) send(ctx context.Context, q *queue, t *task) {
 
 	var response uploadResponse
 	began := time.Now()
-	err := r.o.call(ctx, q.leader, uploadCommand, request, &response)
+	err := r.callLeader(ctx, q.leader, uploadCommand, request, &response)
 	took := time.Since(began)
 	if expiresInPacedQueue := response.Expiring && response.More && !t.expiring; err != nil || expiresInPacedQueue {
 		r.pace.hurried.Store(true)

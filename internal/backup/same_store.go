@@ -1,37 +1,86 @@
 package backup
 
 import (
-	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/protocol/wire"
 )
+
+// This file is invariant 20. A copy of a store has its mark and its snapshots, and may be mounted at its path. So the
+// controller writes an object for each round, which a leader must find before it stores a chunk.
+
+const roundsPrefix = "rounds/"
 
 var errOtherStore = errors.New("is not the controller's")
 
-// controllerStore tells a leader to which store the controller writes a round's snapshot.
+// controllerStore takes the place of the round's object between this release and 0.13.0.
 type controllerStore struct {
 	Address string
 	Newest  int64 // the number of its newest snapshot, or 0
 }
 
-// roundStore is the store of one round. The number alone is not enough: the next controller uses that of an
-// interrupted round again, and may have another store.
-type roundStore struct {
-	seq int64
-	controllerStore
-}
+func roundPrefix(seq int64) string { return fmt.Sprintf("%s%020d-", roundsPrefix, seq) }
 
-// verifyForUpload checks that the chunks of a request would reach the controller's store (invariant 20). The mark does
-// not show that while a rolling restart changes the store, because the former one has it too.
-func (s *Service) verifyForUpload(ctx context.Context, store *keyedStore, r uploadRequest) error {
-	if err := s.verify(ctx, store); err != nil {
-		return err
+// nameStore tells another leader how to recognize the controller's store. The round's first call writes the object.
+func (r *round) nameStore(ctx context.Context, leader int32, tasks []*task) error {
+	if leader == r.o.BrokerID {
+		return nil
+	}
+	if r.object == "" {
+		r.brokers = r.o.Metadata.Cluster()
+		r.object = roundPrefix(r.next.Seq) + rand.Text() // a failed round's number is used again
+		if _, err := bucket.Write(ctx, r.archive.store, r.object, []byte("\n"), bucket.Condition{}); err != nil {
+			return err
+		}
 	}
 
-	own, wanted := s.o.Settings.Address, roundStore{r.Seq, r.Store}
-	isSealed := r.Fingerprint != ""
-	if known := s.sameStore.Load(); isSealed && wanted.Address == own || known != nil && *known == wanted {
+	older, _ := r.o.BrokersBelow(wire.Level0_14)
+	for _, t := range tasks {
+		if slices.Contains(older, leader) {
+			t.request.Store = controllerStore{r.o.Settings.Location, r.last.Seq}
+		} else { // also for one that has yet to say its level, since it may have just started with a copy
+			t.request.Round = r.object
+		}
+	}
+	return nil
+}
+
+// callLeader rejects the response of a leader that has started since the round's object was written, because its store
+// may be a copy that has the object.
+func (r *round) callLeader(ctx context.Context, leader int32, name string, in, out any) error {
+	if err := r.o.call(ctx, leader, name, in, out); err != nil || leader == r.o.BrokerID {
+		return err
+	}
+	then, now := r.brokers.Broker(leader), r.o.Metadata.Cluster().Broker(leader)
+	if then == nil || now == nil || then.Since != now.Since {
+		return errors.New("it has stopped or started during the round")
+	}
+	return nil
+}
+
+// verifyForUpload checks that the chunks of a request would reach the controller's store.
+func (s *Service) verifyForUpload(ctx context.Context, store *keyedStore, r uploadRequest) error {
+	if r.Round == "" {
+		return cmp.Or(s.verify(ctx, store), s.compareSnapshots(ctx, store, r))
+	}
+
+	_, err := store.Stat(ctx, r.Round)
+	if errors.Is(err, bucket.ErrNotFound) { // a missing mark has the more likely causes
+		return cmp.Or(s.verify(ctx, store), s.otherStore())
+	}
+	return err
+}
+
+// compareSnapshots is the check under a controller of release 0.13.0. It lists once for each round and store.
+func (s *Service) compareSnapshots(ctx context.Context, store *keyedStore, r uploadRequest) error {
+	wanted := fmt.Sprint(r.Seq, r.Store)
+	if r.Store.Address == "" || s.compared.Load() == wanted {
 		return nil
 	}
 
@@ -43,23 +92,26 @@ func (s *Service) verifyForUpload(ctx context.Context, store *keyedStore, r uplo
 	if len(all) > 0 {
 		newest = all[len(all)-1].seq
 	}
+	if newest != r.Store.Newest {
+		return s.otherStore()
+	}
+	s.compared.Store(wanted)
+	return nil
+}
 
-	switch {
-	case isSealed && newest != wanted.Newest: // brokers may reach one store by different addresses
-		return fmt.Errorf("its store %s %w, %s; give every broker the same store", own, errOtherStore, wanted.Address)
+func (s *Service) otherStore() error {
+	return fmt.Errorf("its store %s %w; give every broker the same store", s.o.Settings.Location, errOtherStore)
+}
 
-	case !isSealed && newest > 0:
-		// Such a request names no store. But no controller continues a sealed backup in clear, so one that has been
-		// rolled back is writing to another.
-		head, err := readHead(ctx, store, newest)
+// expireRounds deletes the objects of the rounds before a snapshot's.
+func (a *archive) expireRounds(ctx context.Context, last *snapshot) error {
+	for object, err := range a.store.List(ctx, roundsPrefix) {
+		if err == nil && object.Key < roundPrefix(last.Seq) {
+			err = a.store.Delete(ctx, object.Key)
+		}
 		if err != nil {
 			return err
 		}
-		if bytes.HasPrefix(head, []byte{sealedVersion}) {
-			return fmt.Errorf("its store %s %w, which is not encrypted; finish the rollback", own, errOtherStore)
-		}
 	}
-
-	s.sameStore.Store(&wanted)
 	return nil
 }

@@ -20,7 +20,6 @@ const (
 type Settings struct {
 	Store    bucket.Store
 	Location string // for messages
-	Address  string // brokers with equal ones have the same store, and others may
 	Secret   string
 
 	// KeyIterations lets tests derive keys cheaply. No property sets it, and 0 is the count of the stored format.
@@ -41,5 +40,5 @@ func ParseSettings(get func(name string) string) (*Settings, error) {
 		return nil, fmt.Errorf("%s must have at least %d characters, %s", secretProperty, minSecretBytes, secretAdvice)
 	}
 	store, err := where.Open(storeName)
-	return &Settings{Store: bucket.OptionalConditions(store), Location: where.String(), Address: where.Address(), Secret: secret}, err
+	return &Settings{Store: bucket.OptionalConditions(store), Location: where.String(), Secret: secret}, err
 }

@@ -157,7 +157,7 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 		}
 
 		var responses packResponse
-		err := r.o.call(ctx, leader, packCommand, q, &responses)
+		err := r.callLeader(ctx, leader, packCommand, q, &responses)
 		if errors.Is(err, command.ErrUnsupported) {
 			return append(remaining, tasks...)
 		}

@@ -104,14 +104,6 @@ func (s Settings) Open(name string) (Store, error) {
 	return Sub(whole, s.prefix+name+"/"), nil
 }
 
-// Address is String with the server, which the location of a bucket in S3 lacks.
-func (s Settings) Address() string {
-	if s.s3 != nil {
-		return s.String() + " at " + s.s3.endpoint.Host
-	}
-	return s.String()
-}
-
 // String returns the location of the store, without credentials.
 func (s Settings) String() string {
 	switch {
