@@ -24,6 +24,12 @@ func Read(r io.Reader) (map[string]string, error) {
 	return parseMap(data)
 }
 
+// Trim is Java's String.trim, which a broker applies to each value. It keeps the no-break space
+// in which a letter such as à ends when its UTF-8 is read as ISO 8859-1.
+func Trim(value string) string {
+	return strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
+}
+
 // ReadFile is [Read] for a file. Every error names the path.
 func ReadFile(path string) (map[string]string, error) {
 	data, err := textfile.Read(path, MaxFileSize)
@@ -35,6 +41,16 @@ func ReadFile(path string) (map[string]string, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return props, nil
+}
+
+// ReadAsBroker is [Read] for a broker's properties, which are ISO 8859-1 even if they are valid UTF-8.
+func ReadAsBroker(r io.Reader) (map[string]string, error) {
+	data, err := textfile.ReadAll(r, MaxFileSize)
+	if err != nil {
+		return nil, err
+	}
+	text, _ := Repair(string(data))
+	return toMap(Latin1(text))
 }
 
 // Load reads a configuration file as a Kafka client does: references to config
@@ -59,6 +75,10 @@ func parseMap(data []byte) (map[string]string, error) {
 		text = Latin1(text)
 	}
 	text, _ = Repair(text)
+	return toMap(text)
+}
+
+func toMap(text string) (map[string]string, error) {
 	entries, malformed := Parse(text)
 	if len(malformed) > 0 {
 		return nil, fmt.Errorf("line %d: %w", malformed[0].Line, ErrEscape)

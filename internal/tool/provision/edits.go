@@ -79,7 +79,7 @@ func (p *plan) readProperties(name string) (map[string]string, error) {
 		return nil, err
 	}
 
-	values, err := properties.Read(bytes.NewReader(data))
+	values, err := properties.ReadAsBroker(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.dir.join(name), err)
 	}
@@ -95,7 +95,7 @@ func (p *plan) editsOf(n node) (map[string]edit, error) {
 
 	found := map[string]edit{}
 	for key, value := range actual {
-		found[key] = edit{value: strings.TrimSpace(value)}
+		found[key] = edit{value: properties.Trim(value)}
 	}
 	generated, _ := properties.Parse(p.before.newServerProperties(n))
 	for _, entry := range generated {

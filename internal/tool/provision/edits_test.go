@@ -31,6 +31,13 @@ func TestANewNodeGetsTheEditsThatAllOthersShare(t *testing.T) {
 	}
 }
 
+func TestANewNodeGetsASecretAsTheOtherBrokersReadIt(t *testing.T) {
+	s := newSite(t, "--nodes a")
+	s.write("node-1/server.properties", s.files()["node-1/server.properties"]+"backup.encryption.secret=voilà\n")
+	s.run("--nodes a,b,c")
+	s.has("node-3/server.properties", `backup.encryption.secret=voil\u00C3\u00A0`)
+}
+
 func TestASingleNodeKeepsWhatDescribesItsMachine(t *testing.T) {
 	s := newSite(t, "--nodes a")
 	const edits = "log.dirs=/disk\nhttp.listen=:9000\nsasl.jaas.config=kafka/a@REALM\nlog.cleanup.policy=compact\n"

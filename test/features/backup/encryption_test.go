@@ -4,6 +4,7 @@ package backup
 
 import (
 	"bytes"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -69,4 +70,30 @@ func TestABrokerWithAMistypedSecretChangesNothingInTheStore(t *testing.T) {
 	c.Start(mistyped)
 	c.Await("backup now", "complete up to")
 	c.Succeeds("backup verify --from "+fixture.PropertiesFile(t, secret, "backup.storage.root="+root), "is intact")
+}
+
+func TestAFileInUTF8OpensTheBackupOfItsSecret(t *testing.T) {
+	t.Parallel()
+	const inUTF8 = "backup.encryption.secret=0123456789abcdef-ä-à" // the last byte is a no-break space in ISO 8859-1
+	for name, ofBroker := range map[string]string{
+		"the same file":       inUTF8,
+		"the letters as such": `backup.encryption.secret=0123456789abcdef-\u00e4-\u00e0`, // as from the environment
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			root := "backup.storage.root=" + t.TempDir()
+			c := fixture.Start(t, 1, fixture.With(small(root, ofBroker)...))
+			c.CreateTopic("t", 1)
+			c.Produce("t", "a=1")
+			takeSnapshot(c.User)
+
+			for i, file := range []string{c.Node(1).File(t), fixture.PropertiesFile(t, root, inUTF8)} {
+				fixture.Lacks(t, c.Succeeds("backup verify --from "+file, "is intact"), "ISO 8859-1")
+				restored := fmt.Sprint("restored", i)
+				c.Run("restore --topic t --as " + restored + " --from " + file)
+				fixture.Equal(t, c.Read(restored, 0), "0:a=1")
+			}
+			c.Fails("backup list --from "+fixture.PropertiesFile(t, root, inUTF8+"x"), "is not the secret", "ISO 8859-1")
+		})
+	}
 }
