@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -129,7 +130,7 @@ func compile(declared *spec.Schema) (records []string, flaw error) {
 	}
 
 	_, flaw = parsed.Compile()
-	return catalog.RecordNames(parsed, declared.Format), flaw
+	return catalog.RecordNames(parsed, declared.Format), cmp.Or(flaw, parsed.Ambiguity())
 }
 
 // checkReverted rejects files that went back to an earlier schema, if a topic goes on checking its

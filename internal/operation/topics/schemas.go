@@ -59,6 +59,9 @@ func (s SchemaCheck) Warnings(ctx context.Context, topic string, change ConfigCh
 			if _, err := latest.Compile(); err != nil {
 				warnf("brokers cannot use the latest schema of subject %s, so topic %s cannot validate by it: %v", subject, topic, err)
 			}
+			if err := latest.Ambiguity(); err != nil {
+				warnf("in the latest schema of subject %s, by which topic %s validates, %v.", subject, topic, err)
+			}
 		}
 	}
 	return warnings, nil

@@ -113,6 +113,9 @@ func (q *Request) warnings(config Config, c *candidate, earlier []*version) (war
 	if _, cause := c.parsed.Compile(); cause != nil {
 		warnings = append(warnings, fmt.Sprintf("brokers cannot validate payloads by this schema: %.2000v", cause))
 	}
+	if ambiguity := c.parsed.Ambiguity(); ambiguity != nil {
+		warnings = append(warnings, "where brokers validate payloads, "+ambiguity.Error())
+	}
 
 	for _, v := range config.compared(c, earlier) {
 		found, err := q.compare(config, c, v, config.policy().Warnings, "may misread or reject")

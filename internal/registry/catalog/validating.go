@@ -159,13 +159,20 @@ func (q *Request) authorizeNewVersion(subject string, records []string) error {
 	return err
 }
 
-// checkUsable keeps a schema from stopping a topic that checks payloads by it. Elsewhere such a schema does
-// no harm, since clients have validators of their own.
+// checkUsable keeps a schema from stopping a topic that checks payloads by it, or from letting records pass that
+// it seems to exclude. Elsewhere such a schema does no harm, since clients have validators of their own.
 func (q *Request) checkUsable(subject string, c *candidate) error {
 	if q.TopicRules == nil {
 		return nil
 	}
 	_, cause := c.parsed.Compile()
+	if ambiguity := c.parsed.Ambiguity(); ambiguity != nil {
+		// A version that the subject has, even a soft-deleted one, already checks records.
+		if stored, err := q.find(subject, c, func(*version) bool { return true }); stored != nil || err != nil {
+			return err
+		}
+		cause = ambiguity
+	}
 	if cause == nil {
 		return nil
 	}

@@ -140,6 +140,69 @@ func TestAProducerFindsItsSchemaWithoutAReadOfTopics(t *testing.T) {
 	}
 }
 
+// besideRef returns a JSON Schema with keywords at its root, and others beside the $ref of a member.
+func besideRef(atRoot, beside string) Submission {
+	const format = `{%s"definitions":{"n":{"type":"number"}},"properties":{"a":{"$ref":"#/definitions/n",%s}}}`
+	return Submission{Format: schema.JSON, Text: fmt.Sprintf(format, atRoot, beside)}
+}
+
+var checksPayloads = TopicRules{
+	"orders": {Value: config.TopicName, Level: config.LevelPayload},
+	"ids":    {Value: config.TopicName, Level: config.LevelID},
+}
+
+func TestAnAssertionBesideARefNeedsADraft(t *testing.T) {
+	for _, c := range []struct {
+		schema    Submission
+		ambiguous bool
+	}{
+		{besideRef("", `"minimum":0`), true},
+		{besideRef("", `"title":"A","required":["b"]`), true},
+		{besideRef("", `"allOf":[{"minimum":0}]`), true},
+		{besideRef(`"$schema":"https://example.com/own",`, `"minimum":0`), true},
+		{besideRef(`"$schema":"http://json-schema.org/draft-07/schema#",`, `"minimum":0`), false},
+		{besideRef(`"$schema":"https://json-schema.org/draft/2020-12/schema",`, `"minimum":0`), false},
+		{besideRef("", `"description":"d","default":1,"format":"f","$defs":{},"definitions":{},"$id":"#a","x-own":1`), false},
+		{besideRef(`"$defs":{"unused":{"$ref":"#","minimum":0}},`, `"title":"A"`), false},
+	} {
+		for _, subject := range []string{"orders-value", "ids-value", "other-value"} {
+			_, _, err := registerWithRules(New(), nil, checksPayloads, subject, c.schema)
+			want := c.ambiguous && subject == "orders-value"
+			if (err != nil) != want || want && !strings.Contains(err.Error(), `Add "$schema"`) {
+				t.Errorf("registration of %s in %s: error = %v, want advice to add $schema: %t", c.schema.Text, subject, err, want)
+			}
+		}
+
+		warnings, err := (&Request{Catalog: New()}).Warnings("other-value", AllVersions, c.schema)
+		if got := strings.Contains(strings.Join(warnings, ""), `Add "$schema"`); got != c.ambiguous || err != nil {
+			t.Errorf("warnings for %s = %q (%v), want advice to add $schema: %t", c.schema.Text, warnings, err, c.ambiguous)
+		}
+	}
+}
+
+func TestAStoredAmbiguousSchemaCanBeRegisteredAgainAndImported(t *testing.T) {
+	const subject = "orders-value"
+	ambiguous := besideRef("", `"minimum":0`)
+	admin := sender{t: t, catalog: New()}
+	register := func(step string, s Submission) {
+		q, _, err := registerWithRules(admin.catalog, nil, checksPayloads, subject, s)
+		if err != nil {
+			t.Fatalf("%s: error = %v, want none", step, err)
+		}
+		apply(t, admin.catalog, q.Records)
+	}
+
+	admin.catalog.modes[subject] = importMode
+	imported := ambiguous
+	imported.ID = new(7)
+	register("an import", imported)
+	delete(admin.catalog.modes, subject)
+
+	register("a serializer's start", ambiguous)
+	admin.expect("[1]", func(q *Request) (any, error) { return q.DeleteSubject(subject, false) })
+	register("after a soft deletion", ambiguous)
+}
+
 func TestThePossibleTopicsOfASubject(t *testing.T) {
 	got, want := PossibleTopics(":.a-b:orders-eu-shop/x-value"), []string{"orders", "orders-eu"}
 	if !slices.Equal(got, want) {
