@@ -115,6 +115,31 @@ func TestDescribeMatchesKafka(t *testing.T) {
 	}
 }
 
+func TestDescribeShowsWhatOverrulesKafkasRetention(t *testing.T) {
+	const keepOffsets = "offsets.retention.keep.max"
+	for _, c := range []struct {
+		set  map[string]string
+		want string
+	}{
+		{map[string]string{}, "true 100000"},
+		{map[string]string{byArrivalKey: "false", "offsets.retention.minutes": "60"}, "false 0"},
+		{map[string]string{"zookeeper.connect": "zk:2181"}, ""},
+		{map[string]string{"zookeeper.connect": "zk:2181", byArrivalKey: "true", keepOffsets: "5"}, "true 5"},
+	} {
+		b, err := NewBroker(c.set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var values []string
+		for _, e := range b.Describe([]string{byArrivalKey, keepOffsets}) {
+			values = append(values, *e.Value)
+		}
+		if got := strings.Join(values, " "); got != c.want {
+			t.Errorf("%v is described as %q, want %q", c.set, got, c.want)
+		}
+	}
+}
+
 func TestDescribeShowsWhatIsFsynced(t *testing.T) {
 	const transactions, topics = "log.flush.transactions", "log.flush.visible.topics"
 	for _, c := range []struct {
