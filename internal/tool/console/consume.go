@@ -223,7 +223,7 @@ func runConsume(c *cli.Call) error {
 		}
 	}
 
-	connection, err := cli.ReadProperties(a.Text("command-config"))
+	connection, member, err := readConsumeProperties(c, &query)
 	if err != nil {
 		return err
 	}
@@ -231,7 +231,7 @@ func runConsume(c *cli.Call) error {
 	options = append(options, kgo.ClientID(cmp.Or(connection["client.id"], consumeClientID)))
 	inGroup := newMembership(group)
 	if commits {
-		options = append(options, inGroup.options(query.Topic, connection, out.job != nil)...)
+		options = slices.Concat(options, inGroup.options(query.Topic, connection, out.job != nil), member)
 	}
 	k, err := c.Connect(a.Text("bootstrap-server"), connection, options...)
 	if err != nil {

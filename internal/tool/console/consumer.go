@@ -190,7 +190,8 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	}
 
 	applyIsolationLevel(c, o.props)
-	if o.fetching, err = consumerOptions(c, o.props, "group.id", "auto.offset.reset", "enable.auto.commit", "exclude.internal.topics", "allow.auto.create.topics"); err != nil {
+	own := []string{"group.id", "auto.offset.reset", "enable.auto.commit", "exclude.internal.topics", "allow.auto.create.topics"}
+	if o.fetching, err = consumerOptions(c, o.props, append(own, memberProperties...)...); err != nil {
 		return nil, err
 	}
 	if o.format, err = newFormatter(c, o.props); err != nil {
@@ -312,7 +313,11 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 
 	if group := o.props["group.id"]; group != "" {
 		opts = append(opts, kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(reset), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))
-		opts = append(opts, cli.MemberRetries(o.props)...)
+		member, err := memberOptions(o.props)
+		if err != nil {
+			return nil, err
+		}
+		opts = slices.Concat(opts, cli.MemberRetries(o.props), member)
 		if o.props["enable.auto.commit"] == "false" {
 			return append(opts, kgo.DisableAutoCommit()), nil
 		}

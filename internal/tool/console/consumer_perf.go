@@ -139,7 +139,11 @@ func runConsumerPerf(c *cli.Call) error {
 	if bad := cli.ApplyPairs(props, a.All("command-property")); bad != "" {
 		return cli.Terse("--command-property takes name=value, not %q.", bad)
 	}
-	fetching, err := consumerOptions(c, props)
+	fetching, err := consumerOptions(c, props, memberProperties...)
+	if err != nil {
+		return err
+	}
+	member, err := memberOptions(props)
 	if err != nil {
 		return err
 	}
@@ -171,7 +175,7 @@ func runConsumerPerf(c *cli.Call) error {
 		opts = append(opts, kgo.ConsumeTopics(source.topic))
 	}
 
-	k, err := c.Connect(servers, props, slices.Concat(opts, progress.options(), fetching)...)
+	k, err := c.Connect(servers, props, slices.Concat(opts, progress.options(), fetching, member)...)
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,50 @@ var consumerNumbers = map[string]func(int32) kgo.Opt{
 	"fetch.max.wait.ms":         func(n int32) kgo.Opt { return kgo.FetchMaxWait(time.Duration(max(n, 10)) * time.Millisecond) },
 }
 
+// memberProperties are those of memberOptions.
+var memberProperties = []string{"session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms"}
+
+// memberOptions returns the options of a group's member. They must follow the command's own, which they override.
+func memberOptions(props map[string]string) (opts []kgo.Opt, err error) {
+	const (
+		defaultSession = 45 * time.Second
+		maxHeartbeat   = time.Second
+		minTimeoutMs   = 100 // kgo accepts no less
+	)
+	times := map[string]time.Duration{}
+	for _, name := range memberProperties {
+		text, isSet := props[name]
+		if !isSet {
+			continue
+		}
+		least := uint64(minTimeoutMs)
+		if name == "heartbeat.interval.ms" {
+			least = 1
+		}
+		ms, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+		if err != nil || ms < least {
+			return nil, cli.Terse("%s takes a whole number from %d to 2147483647, not %q.", name, least, text)
+		}
+		times[name] = time.Duration(ms) * time.Millisecond
+	}
+	if len(times) == 0 {
+		return nil, nil
+	}
+
+	session := cmp.Or(times["session.timeout.ms"], defaultSession)
+	heartbeat := cmp.Or(times["heartbeat.interval.ms"], min(session/3, maxHeartbeat))
+	if heartbeat >= session {
+		return nil, cli.Terse("heartbeat.interval.ms must be lower than session.timeout.ms, which is %d.", session.Milliseconds())
+	}
+	opts = append(opts, kgo.SessionTimeout(session), kgo.HeartbeatInterval(heartbeat))
+
+	// As in Java, it is how long a rebalance waits for this member.
+	if poll := times["max.poll.interval.ms"]; poll > 0 {
+		opts = append(opts, kgo.RebalanceTimeout(poll))
+	}
+	return opts, nil
+}
+
 // readConsumerProperties returns the client properties of a file, overridden by name=value pairs.
 // Such a file is often an application's, whose records a consumer in its group would take. So only
 // Kafka's scripts use the file's group.
