@@ -332,7 +332,7 @@ func TestShortFormsMeanTheirLongOnes(t *testing.T) {
 func TestAMistakeGetsOneLineWithAFormThatWorks(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	file := filepath.Join(t.TempDir(), "admin.properties")
-	if err := os.WriteFile(file, []byte("bootstrap.servers=secure:9093\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("client.id=without-an-address\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 
@@ -350,7 +350,7 @@ func TestAMistakeGetsOneLineWithAFormThatWorks(t *testing.T) {
 		"topics create -c retention.ms=30 hours":   "such as 30h or 30d. If it is a name, put it before the options: topics create hours",
 		"topics consume a -n 1":                    "barnabas consume TOPIC",
 		"configs set a retention.ms 7d":            "NAME=VALUE",
-		"topics delete a --command-config " + file: "--bootstrap-server secure:9093.",
+		"topics delete a --command-config " + file: "--bootstrap-server HOST:PORT, or with bootstrap.servers in the file",
 		"topics list -o yaml":                      "text or json",
 		"kafka-topics --list -b h:1":               "See kafka-topics --help.",
 		"groups unknown -b h:1":                    "For example: barnabas groups list",

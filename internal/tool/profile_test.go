@@ -116,6 +116,18 @@ func TestTheDefaultProfileAimsNoDeletion(t *testing.T) {
 	checkConnections(t, []connection{{"topics list", cli.DefaultServer, ""}})
 }
 
+func TestAFileWithAnAddressNamesItsClusterForAnyAction(t *testing.T) {
+	saveProd(t)
+	t.Setenv(cli.ServerVariable, "env:1")
+	const file = "admin.properties"
+	checkConnections(t, []connection{
+		{"topics delete --topic t --command-config " + file, "a:1,b:1", file},
+		{"topics delete --topic t -b other:1 --command-config " + file, "other:1", file},
+		{"accept-loss --topic t -p 0 --offsets 0-1 --command-config " + file, "a:1,b:1", file},
+		{"kafka-topics --delete --topic t --command-config " + file, "", file},
+	})
+}
+
 func TestASavedProfileIsPrivateAndNotOverwritten(t *testing.T) {
 	file := saveProd(t)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {

@@ -48,6 +48,7 @@ func fold(members []Client) Client {
 	sum.ClientID = "adminclient-*"
 	sum.Address = JoinFew(addresses, 3)
 	sum.Software = JoinFew(software, 3)
+	sum.OnlyFailures = members[0].OnlyFailures
 	sum.Folded = len(members)
 	return sum
 }

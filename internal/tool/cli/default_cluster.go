@@ -26,11 +26,32 @@ func (c *Call) supplyConnection() error {
 	if err := c.ResolveConnection(mayOmit); err != nil {
 		return err
 	}
-	if mayOmit && len(c.serverOptionValues()) == 0 && !c.bypassesBrokers() {
+	if len(c.serverOptionValues()) > 0 || c.bypassesBrokers() {
+		return nil
+	}
+
+	if servers := c.serversInFile(); servers != "" {
+		a.Set("bootstrap-server", servers)
+	} else if mayOmit {
 		c.serverOmitted = true
 		a.Set("bootstrap-server", FallbackServer())
 	}
 	return nil
+}
+
+// serversInFile returns the bootstrap.servers of --command-config, unless the command line has another address. Whoever
+// types that file has named its cluster, as with --profile.
+func (c *Call) serversInFile() string {
+	file := c.Args.Text(CommandConfig.Name)
+	if file == "" || !c.Command.hasDefaultCluster() || len(c.namedServers()) > 0 || c.Args.Count(registryOptions...) > 0 {
+		return ""
+	}
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // a pipe can be read only once
+		return ""
+	}
+
+	properties, _ := ReadProperties(file) // the command reports that, or else askForCluster does
+	return properties["bootstrap.servers"]
 }
 
 // Servers returns the servers of the command line, unless it has omitted them and the

@@ -63,10 +63,11 @@ func (c *Call) askForCluster() string {
 	path := c.Command.path(c.action())
 
 	// The file's credentials are for its own cluster, so any other address would be wrong advice.
-	// Errors only make the advice less specific.
 	if file := c.Args.Text(CommandConfig.Name); file != "" {
-		properties, _ := ReadProperties(file)
-		return fmt.Sprintf(sentence, path, "--bootstrap-server "+cmp.Or(properties["bootstrap.servers"], "HOST:PORT"))
+		if _, err := ReadProperties(file); err != nil {
+			return ErrorText(err)
+		}
+		return fmt.Sprintf(sentence, path, "--bootstrap-server HOST:PORT, or with bootstrap.servers in the file of --command-config")
 	}
 
 	// The default cluster may not be the one that the user means, so it is named as what it is.
