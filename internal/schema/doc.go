@@ -1,7 +1,7 @@
 // Package schema parses, prints and compares schemas in Avro, Protobuf and JSON Schema,
 // and converts the keys and values of records to JSON and back. The registry, the web UI
 // and the console share it. It also evaluates the filters of a record search, and
-// gives brokers a [Check] of produced records.
+// gives brokers a [Check] of produced records. A [Column] converts the cells of a table to a field's type.
 //
 // [Parse], [Parsed] and [Incompatibilities] do no I/O. [Load] reads a local schema file,
 // and [Registry] is a client of any registry with Confluent's API.

@@ -51,7 +51,7 @@ type downloadPlan struct {
 type piece struct {
 	status downloadStatus
 	query  records.Query
-	csv    *csvFormat // nil for JSON Lines
+	csv    *records.CSV // nil for JSON Lines
 	data   bytes.Buffer
 }
 
@@ -65,7 +65,7 @@ func (r *request) newPiece() (*piece, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.csv = &csvFormat{columns: chosen}
+		p.csv = records.WholeCSV(chosen)
 	default:
 		return nil, invalid("format=%s: expected jsonl or csv.", format)
 	}
@@ -136,7 +136,7 @@ func getDownloadPlan(r *request) (any, error) {
 	p.leave(plan)
 	response := downloadPlan{downloadStatus: p.status, TopicID: fmt.Sprintf("%x", plan.TopicID[:]), Limit: downloadBytes}
 	if p.csv != nil {
-		response.Head = p.csv.head()
+		response.Head = records.ByteOrderMark + p.csv.Head()
 	}
 	return response, nil
 }
@@ -233,7 +233,11 @@ func (p *piece) Record(r records.Record) error {
 			return registryProblem(err)
 		}
 		p.warnOfDecoding(r.DecodedValue)
-		p.csv.write(&p.data, r)
+		row, err := p.csv.AppendRow(p.data.AvailableBuffer(), r)
+		if err != nil {
+			return err
+		}
+		p.data.Write(row)
 	}
 
 	p.status.Records++

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -76,32 +75,4 @@ func TestAPieceSaysWhatHappenedSinceThePlan(t *testing.T) {
 
 	path = "api/download?name=t&spans=0.0.3&topicId=" + strings.Repeat("01", 16)
 	wantError(s, "&format=jsonl", http.StatusConflict, "created again")
-}
-
-func TestACellThatASpreadsheetWouldRunStaysText(t *testing.T) {
-	for text, want := range map[string]string{
-		"=1+1": `"'=1+1"`, "+A1": `"'+A1"`, "-1+1": `"'-1+1"`, "@A1": `"'@A1"`, "\t=A1": "\"'\t=A1\"", " \r\n=A1": "\"' \r\n=A1\"", "＝A1": `"'＝A1"`,
-		"-1\n=A1": "\"'-1\n=A1\"", "-1.5e3": `"-1.5e3"`, `a",=A1`: `"a"",=A1"`, "\x00=": `"hex 003d"`, "": `""`,
-	} {
-		var row bytes.Buffer
-		writeCell(&row, []byte(text))
-		if got := row.String(); got != ","+want {
-			t.Errorf("the cell of %q = %q, want %q", text, got, ","+want)
-		}
-	}
-}
-
-func TestColumnsFindFields(t *testing.T) {
-	const value = `{"n":1.10,"none":null,"empty":"","a":{"com.x.B":{"c":true}},"items":[{"q":1},{},{"q":[2]}]}`
-	for path, want := range map[string]string{
-		"n": "1.10", "none": "null", "empty": "", "a.com.x.B.c": "true", "items.q": "[1,[2]]", "n.x": "missing", "a.": "missing",
-	} {
-		got := "missing"
-		if cell := (columns{path}).cells([]byte(value))[0]; cell != nil {
-			got = string(cell)
-		}
-		if got != want {
-			t.Errorf("column %s = %q, want %q", path, got, want)
-		}
-	}
 }

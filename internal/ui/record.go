@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -48,17 +47,13 @@ func viewBytes(data []byte, limit int) *blob {
 		}
 		data = data[:limit]
 	}
-	b.Binary = isBinary(data)
+	b.Binary = records.IsBinary(data)
 	if b.Binary {
 		b.Text = hex.EncodeToString(data)
 	} else {
 		b.Text = string(data)
 	}
 	return b
-}
-
-func isBinary(data []byte) bool {
-	return !utf8.Valid(data) || bytes.ContainsFunc(data, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })
 }
 
 type recordView struct {

@@ -200,14 +200,14 @@ func (s *search) preview(r records.Record) recordView {
 	row := viewRecord(r, previewBytes)
 	value := records.Readable(r.DecodedValue, r.Value)
 	if s.fields != nil {
-		s.fields.add("", parseFields(value))
+		s.fields.add("", records.ParseFields(value))
 	}
 
-	for i, cell := range s.columns.cells(value) {
+	for i, field := range records.NewFields(s.columns...).In(value) {
 		if row.Columns == nil {
 			row.Columns = map[string]*blob{}
 		}
-		row.Columns[s.columns[i]] = viewBytes(cell, previewBytes)
+		row.Columns[s.columns[i]] = viewBytes(records.FieldText(field), previewBytes)
 	}
 	return row
 }

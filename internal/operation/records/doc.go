@@ -1,6 +1,7 @@
 // Package records reads, decodes and searches the records of a topic, for "barnabas consume"
 // and the web UI. A [Reader] fetches, a [Search] selects within partitions, and a [Query]
 // runs a search over a whole topic, at once or in pieces. A [KeySearch] finds the partitions of a key.
+// A [CSV] writes records as rows, with the [Fields] of their values.
 // [IsRejection] and [StrongCodecs] serve the commands that write records.
 //
 // # Invariants

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -26,6 +27,8 @@ type Command struct {
 	Long    string // paragraphs for the reference and for "help --all"
 	Actions []Action
 	Options []Option
+	// OtherFormat is a value of --output that this command takes beside text and json, or "".
+	OtherFormat string
 	// Passages are the parts of Long that another page of the reference has.
 	Passages []Passage
 	// Instead has advice, as a sentence, for words and options that people type and the command lacks.
@@ -104,6 +107,10 @@ func (c *Command) commonOptions() []Option {
 		return []Option{{Name: "help", Short: "h", Text: "Show the help."}}
 	}
 	options := slices.Clone(CommonOptions)
+	if output := &options[0]; c.OtherFormat != "" {
+		output.Text = "Print text, json or " + c.OtherFormat + "."
+		output.Values = append(slices.Clone(output.Values), c.OtherFormat)
+	}
 	if c.isScript || c.OwnArgs {
 		for i := range options {
 			options[i].Aliases = nil
@@ -193,8 +200,9 @@ func (c *Call) run() error {
 	if err != nil {
 		return err
 	}
-	if _, exists := c.Command.Option("output"); exists && format != "text" && format != "json" {
-		return Terse("--output takes text or json, not %q.", format)
+	if output, exists := c.Command.Option("output"); exists && !slices.Contains(output.Values, format) {
+		last := len(output.Values) - 1
+		return Terse("--output takes %s or %s, not %q.", strings.Join(output.Values[:last], ", "), output.Values[last], format)
 	}
 	c.JSON = format == "json"
 

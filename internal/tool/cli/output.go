@@ -78,17 +78,32 @@ func (c *Call) Progress(what string, total int64) *Progress {
 }
 
 func (p *Progress) Show(done int64) {
-	if !p.c.Screen || p.c.JSON || p.Total < 1 {
+	if p.Total < 1 || !p.startDrawing() {
 		return
 	}
-	now := time.Now()
-	if now.Before(p.next) {
-		return
-	}
-	p.next, p.drawn = now.Add(barEvery), true
 	const width = 40
 	full := int(width * done / p.Total)
 	fmt.Fprintf(p.c.RawErr(), "\r[%s%s] %d of %d %s", strings.Repeat("#", full), strings.Repeat(".", width-full), done, p.Total, p.what)
+}
+
+// ShowCount is Show for an operation whose total is unknown.
+func (p *Progress) ShowCount(done int64) {
+	if p.startDrawing() {
+		fmt.Fprintf(p.c.RawErr(), "\r%d %s", done, p.what)
+	}
+}
+
+// startDrawing reports whether the bar is due, and then counts it as drawn.
+func (p *Progress) startDrawing() bool {
+	if !p.c.Screen || p.c.JSON {
+		return false
+	}
+	now := time.Now()
+	if now.Before(p.next) {
+		return false
+	}
+	p.next, p.drawn = now.Add(barEvery), true
+	return true
 }
 
 // End erases the bar.

@@ -53,10 +53,12 @@ var consumeAdvice = map[string]string{
 	"-G":         "Use -g GROUP.",
 	"--group-id": "Use -g GROUP.",
 	"--format":   "Use -o json, or --verbose.",
+	"--csv":      "Use -o csv.",
+	"--fields":   "Use -o csv --columns NAMES.",
 }
 
 const (
-	keyedLines   = "To split each line into its key and value, use --key-separator TEXT."
+	keyedLines   = "To split each line into its key and value, use --key-separator TEXT. For a table, use --input csv."
 	recordLines  = "For lines that are whole records in JSON, use --input json. Any other line is sent as it is. -o json prints the count as JSON."
 	nullValue    = `To delete a key from whichever partition holds it, use "barnabas topics delete-key". For a tombstone, send the line {"key":"KEY","value":null} with --input json.`
 	compressWith = "Set compression.type in --command-config FILE."
@@ -74,6 +76,8 @@ var produceAdvice = map[string]string{
 	"--separator":   keyedLines,
 	"--delimiter":   keyedLines,
 	"--parse-key":   keyedLines,
+	"--csv":         "Use --input csv.",
+	"--columns":     "With --input csv, the header names the columns. To replace its names, use --column-names.",
 	"--json":        recordLines,
 	"--format":      recordLines,
 	"--tombstone":   nullValue,

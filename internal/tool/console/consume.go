@@ -34,7 +34,8 @@ func ConsumeCommand() *cli.Command {
 			"A time is an age (90m, 7d), now, today, yesterday 09:00, 03:00, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.\n" +
 			"With --group it reads the partitions that the group assigns to it. " +
 			"If the registry fails, it stops before the record that needs the schema.\n" + execHelp + "\n" + formatterHelp + "\n" + serdeHelp,
-		Passages: []cli.Passage{execPassage, formatterPassage, serdePassage},
+		OtherFormat: "csv",
+		Passages:    []cli.Passage{execPassage, formatterPassage, serdePassage},
 		Actions: []cli.Action{{
 			Summary: "Print a topic's records from the beginning to the end, decoded by their schemas.",
 			Details: "It leaves out aborted and open transactions, and creates no topic. " +
@@ -42,13 +43,14 @@ func ConsumeCommand() *cli.Command {
 				"It does not commit into a pipe. --exec commits a record once its command has succeeded, and stops before one on which that fails.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consumeEffect,
 			Options: []string{"group", "exec", "dry-run", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
-			Rare:    []string{"raw", "commit-on-write", "isolation-level", "match-case", "property", "from-beginning", "yes"},
+			Rare:    []string{"columns", "raw", "commit-on-write", "isolation-level", "match-case", "property", "from-beginning", "yes"},
 			Examples: []string{
 				"barnabas consume orders --last 10",
 				"barnabas consume orders -g billing -n 2 --dry-run",
 				"barnabas consume orders -g mailer --exec 'cat; echo'",
 				"barnabas consume orders --since yesterday --where 'status = failed'",
 				"barnabas consume orders -p 0 --offset 0-1 -o json",
+				"barnabas consume orders -o csv --columns key,status",
 			},
 		}},
 		Instead: consumeAdvice,
@@ -57,6 +59,8 @@ func ConsumeCommand() *cli.Command {
 			{Name: cli.Yes.Name, Text: "Do not ask about a group that has running members, or a name that looks mistyped."},
 			{Name: cli.DryRun.Name, Text: "Print the next records of --group without joining it, committing or running --exec."},
 			{Name: "group", Arg: "name", Group: true, Text: "Go on where this consumer group has stopped, and commit what is printed. A new group starts at the beginning."},
+			{Name: "columns", Arg: "names", Text: "With -o csv, print exactly these fields of the values, as in id,customer.name. " +
+				"partition, offset, timestamp, key, value and headers are the record's own, unless the values have such a field."},
 			{Name: "count", Aliases: []string{"n", "num", "max-messages"}, Arg: "count", Text: "Stop after this many records."},
 			{Name: "follow", Short: "f", Text: "Wait for new records at the end."},
 			{Name: "from-beginning", Text: "Start at the oldest record, which is the default. It does not go with --group."},
@@ -73,7 +77,7 @@ func ConsumeCommand() *cli.Command {
 			{Name: "until", Arg: "time", Text: "Print only records from before this time."},
 			{Name: "verbose", Short: "v", Text: "Also print each record's time, partition, offset, headers and key."},
 			{Name: "where", Arg: "filter", Text: "Print only records that contain a text, or whose fields meet conditions " +
-				"with = != < <= > >=, as in 'amount > 100 and key.region = eu or status = late'."},
+				"with = != < <= > >=, as in 'age > 9 and key.zone = eu or paid = no'."},
 		},
 		Run: runConsume,
 	}
@@ -260,6 +264,9 @@ func runConsume(c *cli.Call) error {
 	}
 	if errors.Is(err, errEnough) {
 		err = nil
+	}
+	if err == nil && out.table != nil {
+		out.endTable()
 	}
 	return endConsume(c, k, query, out, cmp.Or(out.close(), err))
 }

@@ -19,7 +19,8 @@ type printer struct {
 	c      *cli.Call
 	out    *bufio.Writer
 	text   formatter
-	job    *jobRunner // takes the records in place of out, or nil
+	table  *records.CSV // set for -o csv
+	job    *jobRunner   // takes the records in place of out, or nil
 	bar    *cli.Progress
 	warned map[string]bool // the sides of which a field did not decode
 	count  int64
@@ -59,6 +60,9 @@ func newPrinter(c *cli.Call, props map[string]string) (p *printer, err error) {
 	}
 	p.most = most
 
+	if p.table, err = tableOption(c.Args); err != nil {
+		return nil, err
+	}
 	p.text, err = newDefaultFormat(c.Args, shown)
 	return p, err
 }
@@ -103,6 +107,9 @@ func (p *printer) write(r records.Record) error {
 	}
 	if p.job != nil {
 		return p.job.run(r, r.Key, r.Value)
+	}
+	if p.table != nil {
+		return p.writeRow(r)
 	}
 	if p.c.JSON {
 		return format.write(p.out, r.Record)

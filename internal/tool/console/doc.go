@@ -13,6 +13,7 @@
 //     delivery.timeout.ms that the user has set.
 //  6. Without --commit-on-write, a consumer neither commits nor accepts what it writes to a pipe or socket.
 //  7. No part of a record becomes part of a command line.
+//  8. A cell of CSV stays text unless a schema gives it a type. What could be read in two ways is an error.
 //
 // Under the names of Kafka's scripts, Kafka's behavior replaces 3, 4 and 6, but a record that fails gives status 1.
 package console

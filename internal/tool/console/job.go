@@ -56,8 +56,8 @@ func newJobRunner(a *cli.Args, conflicts ...string) (*jobRunner, error) {
 		return nil, err
 	case strings.TrimSpace(command) == "": // the shell would exit with 0, and so finish every record
 		return nil, cli.Usage("--exec is empty.")
-	case a.Text("output") == "json":
-		return nil, cli.Usage("--exec does not go together with --output json.")
+	case a.Text("output") != "text":
+		return nil, cli.Usage("--exec does not go together with --output %s.", a.Text("output"))
 	}
 	if err := a.Exclude(execOption.Name, append(conflicts, commitOnWriteOption.Name)...); err != nil {
 		return nil, err

@@ -220,8 +220,10 @@ type lineReader struct {
 	nullMarker                            string
 	hasNull                               bool
 	key, value                            encoder
-	isJSON                                bool        // whether the lines are JSON: values with a schema, or whole records
-	whole                                 *jsonReader // set for --input json
+	keySchema, valueSchema                *schema.Schema // of those encoders, or nil
+	keyField                              *keyField      // set for --key-field, except with --input csv
+	isJSON                                bool           // whether the lines are JSON: values with a schema, or whole records
+	whole                                 *jsonReader    // set for --input json
 }
 
 // newLineReader builds the parser of input lines from --reader-config and from --property, which
@@ -270,20 +272,23 @@ func newLineReader(c *cli.Call, client map[string]string) (*lineReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.key, err = newEncoder(c.Context, props, "key", a.Text("topic"), registry); err != nil {
+	if l.key, l.keySchema, err = newEncoder(c.Context, props, "key", a.Text("topic"), registry); err != nil {
 		return nil, err
 	}
 	readsRecords := a.Text("input") == "json"
-	if l.key != nil && !l.parseKey && !readsRecords && !a.Has("key") {
+	if l.key != nil && !l.parseKey && !readsRecords && a.Count("key", "key-field") == 0 {
 		return nil, cli.Terse("A key's format or schema needs parse.key=true")
 	}
-	l.value, err = newEncoder(c.Context, props, "value", a.Text("topic"), registry)
+	l.value, l.valueSchema, err = newEncoder(c.Context, props, "value", a.Text("topic"), registry)
 	l.isJSON = l.value != nil && !slices.Contains(schema.Formats, strings.TrimSpace(props["value.format"]))
 	if readsRecords && err == nil {
 		l.isJSON = true
 		l.whole, err = newJSONReader(c, props, l.key, l.value)
 	}
-	return l, err
+	if err != nil {
+		return nil, err
+	}
+	return l, l.readFieldOptions(a, props)
 }
 
 func (l *lineReader) null(s string) any {
@@ -345,6 +350,12 @@ func (l *lineReader) record(topic, line string, n int) (*client.Record, error) {
 	}
 	if found {
 		if r.Key, err = l.key.apply(l.null(key), "key", n); err != nil {
+			return nil, err
+		}
+	}
+
+	if l.keyField != nil {
+		if r.Key, err = l.keyInLine(rest, n); err != nil {
 			return nil, err
 		}
 	}

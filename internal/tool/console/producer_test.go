@@ -38,7 +38,7 @@ func TestTheDefaultTimeoutsYieldToTheSettings(t *testing.T) {
 
 func TestATimeoutWithoutACauseSaysHowToFindIt(t *testing.T) {
 	s := &sender{c: &cli.Call{Args: &cli.Args{}, Script: true}, topic: "hooks"}
-	err := s.explain(sendResult{line: 1, err: fmt.Errorf("%w for 1m0s", delivery.ErrUnacknowledged)})
+	err := s.explain(sendResult{lines: numberRange{1, 1}, err: fmt.Errorf("%w for 1m0s", delivery.ErrUnacknowledged)})
 
 	for _, want := range []string{"no record was acknowledged for 1m0s", "barnabas why --topic hooks"} {
 		if !strings.Contains(fmt.Sprint(err), want) {

@@ -21,7 +21,7 @@ func (s *sender) hasPlainLines(props map[string]string) bool {
 	r := s.reader
 	isParsed := r.parseKey || r.parseHeaders || r.hasNull || r.isJSON || r.value != nil
 	hasSerializer := props["value.serializer"] != "" || props["serializer.class"] != ""
-	hasFields := s.c.Args.Count("key", "partition", "header") > 0
+	hasFields := s.c.Args.Count("key", "key-field", "partition", "header") > 0
 	mayGoAlone := s.sync || batchSize(&client.Record{})+maxPlainLine > int(s.aloneAbove.Load())
 	return !s.c.Script && !isParsed && !hasSerializer && !hasFields && !mayGoAlone && len(s.to.hasSchema) == 0
 }
@@ -41,7 +41,7 @@ func (s *sender) sendPlain(data []byte, number int64) error {
 func (s *sender) newPlainLine() *plainLine {
 	line := &plainLine{record: client.Record{Topic: s.topic}, value: []byte{}} // an empty line is no null
 	line.done = func(result client.Result) {
-		s.results.add(sendResult{line: line.number, err: result.Err})
+		s.results.add(sendResult{lines: numberRange{line.number, line.number}, err: result.Err})
 		if result.Err == nil { // the producer may still hold a record whose outcome is unknown
 			s.spareLines.Put(line)
 		}

@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// sendResult is what became of one line.
+// sendResult is what became of one record.
 type sendResult struct {
-	line  int64
+	lines numberRange // several only for a row of CSV
 	err   error
 	alone bool // no other record shared its batch
 	size  int  // set if it was alone
@@ -60,12 +60,11 @@ func (r *sendResults) add(result sendResult) {
 	r.stop()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.mu.lines = append(r.mu.lines, result.line)
-	line := numberRange{result.line, result.line}
+	r.mu.lines = append(r.mu.lines, result.lines.first)
 	if records.IsRejection(result.err, r.stored.Load()) && (result.alone || !r.unordered) {
-		r.mu.rejected = append(r.mu.rejected, line)
+		r.mu.rejected = append(r.mu.rejected, result.lines)
 	} else {
-		r.mu.unknown = append(r.mu.unknown, line)
+		r.mu.unknown = append(r.mu.unknown, result.lines)
 	}
 }
 
@@ -180,11 +179,11 @@ func (s *sender) explain(failure sendResult) error {
 	case s.c.Args.Has("file"):
 		subject = "The record"
 	case failure.alone:
-		subject = fmt.Sprintf("Line %d", failure.line)
+		subject = fmt.Sprintf("Line %d", failure.lines.first)
 	case hasReason && isNamed:
 		subject = fmt.Sprintf("Line %d", named)
 	default:
-		subject = fmt.Sprintf("The batch that begins with line %d", failure.line)
+		subject = fmt.Sprintf("The batch that begins with line %d", failure.lines.first)
 	}
 
 	limit := "max.message.bytes"

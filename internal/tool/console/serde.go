@@ -237,27 +237,28 @@ type encoder func(text []byte) ([]byte, error)
 
 // newEncoder reads the properties of one side. It returns nil if the text is sent as it
 // is. With a registry and no other property, a value uses the latest schema of its subject.
-func newEncoder(ctx context.Context, props map[string]string, side, topic string, registry *schema.Registry) (encoder, error) {
+// It also returns the schema, if there is one.
+func newEncoder(ctx context.Context, props map[string]string, side, topic string, registry *schema.Registry) (encoder, *schema.Schema, error) {
 	d, err := newDecoder(props, side, registry)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s, subject, idText := d.Local, topic+"-"+side, strings.TrimSpace(props[side+".schema.id"])
 	switch id, notNumber := strconv.Atoi(idText); {
 	case idText != "" && (d.Format != "" || s != nil):
-		return nil, cli.Terse("%[1]s.schema.id excludes %[1]s.format and %[1]s.schema.file", side)
+		return nil, nil, cli.Terse("%[1]s.schema.id excludes %[1]s.format and %[1]s.schema.file", side)
 	case d.Format != "":
-		return func(text []byte) ([]byte, error) { return schema.EncodePlain(d.Format, text) }, nil
+		return func(text []byte) ([]byte, error) { return schema.EncodePlain(d.Format, text) }, nil, nil
 	case s != nil && registry == nil:
-		return s.Encode, nil
+		return s.Encode, s, nil
 	case s != nil:
 		s, err = registry.Register(ctx, subject, s, !strings.EqualFold(strings.TrimSpace(props["auto.register.schemas"]), "false"))
 	case idText == "latest", idText == "" && registry != nil && (side == "value" || strings.TrimSpace(props["key.format"]) == schemaFormat):
 		s, err = registry.Latest(ctx, subject)
 	case idText == "":
-		return nil, nil
+		return nil, nil, nil
 	case notNumber != nil || id <= 0:
-		return nil, cli.Terse("%s.schema.id=%s: expected a positive number or latest", side, idText)
+		return nil, nil, cli.Terse("%s.schema.id=%s: expected a positive number or latest", side, idText)
 	default:
 		s, err = registry.ByID(ctx, id, subject)
 	}
@@ -265,13 +266,13 @@ func newEncoder(ctx context.Context, props map[string]string, side, topic string
 		s, err = selectMessage(props, side, s)
 	}
 	if err != nil {
-		return nil, cli.Errorf("the %s's schema: %v", side, err) // unwrapped: the hints are about brokers
+		return nil, nil, cli.Errorf("the %s's schema: %v", side, err) // unwrapped: the hints are about brokers
 	}
 
 	if d.LengthPrefix {
 		s = s.WithLengthPrefix()
 	}
-	return s.Encode, nil
+	return s.Encode, s, nil
 }
 
 // apply encodes a field of a line, which is a string or nil.

@@ -3,6 +3,8 @@
 // A file reads the same however an editor or a spreadsheet saved it. Anything
 // ambiguous or incomplete is an *Error with the file, the position and the cause:
 // no field ever falls back to zero.
+//
+// A [Table] streams the CSV that produce reads. Its errors name the line, and the option that settles the doubt.
 package input
 
 import (

@@ -24,6 +24,7 @@ func TestExamplesOfRecordsAndGroups(t *testing.T) {
 	c.CreateTopic("orders", 2)
 	c.Produce("orders", `1={"status":"paid"}`, `2={"status":"failed"}`)
 	fixture.Check(t, os.WriteFile(filepath.Join(s.dir, "orders.txt"), []byte("7:seven\n"), 0o600))
+	fixture.Check(t, os.WriteFile(filepath.Join(s.dir, "customers.csv"), []byte("id,name\n1,Ann\n"), 0o600))
 
 	// prints runs the examples of an action, each of which must print its text.
 	prints := func(path string, texts ...string) {
@@ -45,8 +46,9 @@ func TestExamplesOfRecordsAndGroups(t *testing.T) {
 
 	s.runExamples("produce", "console-producer")
 	fixture.Equal(t, strings.Fields(c.Run("consume greetings")), "hello", "hello")
+	c.Succeeds("consume customers", `{"id":"1","name":"Ann"}`)
 	c.Succeeds("consume copy", "paid", "corrected", "seven")
-	prints("consume", "corrected", "paid", "paid", "failed", `"offset":1`)
+	prints("consume", "corrected", "paid", "paid", "failed", `"offset":1`, `"2","failed"`)
 	checkOffset("billing", -1) // the example is a dry run
 	c.Run("consume orders -g billing -n 2")
 	checkOffset("billing", 2)
