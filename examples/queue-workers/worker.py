@@ -28,7 +28,7 @@ def run(message: Message) -> AcknowledgeType:
         if message.error():
             raise KafkaException(message.error())
         work((message.value() or b"").decode())
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 (a job may fail in any way)
         print("failed:", error, file=sys.stderr)
         return AcknowledgeType.RELEASE  # REJECT would skip the remaining attempts
     return AcknowledgeType.ACCEPT

@@ -205,6 +205,21 @@ func Python(t testing.TB, script string, args ...string) *exec.Cmd {
 	return exec.Command(filepath.Join(Cache(), "python", "bin", "python"), append([]string{script}, args...)...)
 }
 
+// Pipeline returns a command that runs Python with the libraries of examples/pipeline, ruff and mypy.
+func Pipeline(t testing.TB, args ...string) *exec.Cmd {
+	t.Helper()
+	need(t, "the libraries of examples/pipeline", filepath.Join(Cache(), "pipeline", ".complete"))
+	cmd := exec.Command(filepath.Join(Cache(), "pipeline", "bin", "python"), args...)
+	cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1", "PYTHONUTF8=1")
+	return cmd
+}
+
+// Psql returns a command that runs PostgreSQL's client.
+func Psql(t testing.TB, args ...string) *exec.Cmd {
+	t.Helper()
+	return exec.Command(need(t, "PostgreSQL", "psql"), args...)
+}
+
 // Streams returns the class path of Kafka Streams and of Kafka Connect with its
 // file connectors, of release 3.9.1.
 func Streams(t testing.TB) string {

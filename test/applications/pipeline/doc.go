@@ -1,0 +1,2 @@
+// Package pipeline tests examples/pipeline with a real PostgreSQL and DuckDB.
+package pipeline
