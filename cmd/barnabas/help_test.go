@@ -142,7 +142,12 @@ func TestHelpFindsATaskByAWord(t *testing.T) {
 		"consume orders":      "Usage: barnabas consume",
 		"zookeeper export":    "Usage: barnabas zookeeper export",
 		"health":              "barnabas status",
-		"xyzzy":               overview,
+		"csv":                 "--input csv",
+		"postgres":            "docs/develop/data.md",
+		"parquet":             "docs/develop/data.md",
+		"duckdb":              "docs/develop/data.md",
+		"export":              "docs/develop/data.md",
+		"cert":                "--renew",
 		"how do I":            overview,
 		"log-dirs describe":   "barnabas topics list -l --sort size",
 		"acls add":            "Group:",
@@ -156,6 +161,20 @@ func TestHelpFindsATaskByAWord(t *testing.T) {
 		if lines := strings.Count(help, "\n"); strings.HasPrefix(help, "How do I") && lines > 25 {
 			t.Errorf("help %s has %d lines, want at most 25", words, lines)
 		}
+	}
+}
+
+func TestHelpSaysWhichWordItDoesNotKnow(t *testing.T) {
+	for _, word := range []string{"ldap", "xyzzy", "redis", "mysql", "clickhouse"} {
+		help, err := run("help", word)
+		if want := `nothing on "` + word + `"`; err != nil || !strings.Contains(help, want) || strings.Contains(help, "How do I") {
+			t.Errorf("help %s (%v) = %s\nwant %q, and no task", word, err, help, want)
+		}
+	}
+
+	const want = `The help has nothing on "ldap". These tasks match only the other words.`
+	if help, err := run("help", "ldap", "login"); err != nil || !strings.HasPrefix(help, want) {
+		t.Errorf("help ldap login (%v) = %s\nwant it to begin with %q", err, help, want)
 	}
 }
 

@@ -57,6 +57,30 @@ func SearchAbout(limit int, command string, words ...string) []Task {
 	return best
 }
 
+// Unknown returns the words that no task has, alone or joined with a neighbor. A task that Search
+// finds for such a word only resembles it, as "redistribute" does "redis".
+func Unknown(words ...string) (unknown []string) {
+	isKnown := func(term string) bool {
+		return slices.ContainsFunc(Tasks, func(t Task) bool { return t.weigh(term) > asPrefix })
+	}
+	for i, word := range words {
+		terms := termsOf([]string{word})
+		if len(terms) == 0 { // a filler
+			continue
+		}
+		if i > 0 {
+			terms = append(terms, withoutPunctuation(words[i-1]+word))
+		}
+		if i+1 < len(words) {
+			terms = append(terms, withoutPunctuation(word+words[i+1]))
+		}
+		if !slices.ContainsFunc(terms, isKnown) {
+			unknown = append(unknown, word)
+		}
+	}
+	return unknown
+}
+
 // Lists reports whether a word, in the singular or plural, is among the task's Words.
 func (t Task) Lists(word string) bool {
 	singular := func(word string) string { return strings.TrimSuffix(withoutPunctuation(word), "s") }

@@ -84,9 +84,23 @@ var recordTasks = []Task{{
 	Page:    "docs/develop/records.md#write",
 }, {
 	Phrase:  "send the lines of a file",
-	Words:   "import load upload file bulk batch ingest seed csv jsonl ndjson lines stdin",
+	Words:   "import load upload file bulk batch ingest seed jsonl ndjson lines stdin",
 	Command: "barnabas produce TOPIC < FILE",
 	Page:    "docs/develop/records.md#write",
+}, {
+	Phrase:  "send the rows of a CSV file",
+	Words:   "csv tsv spreadsheet excel import load row column table",
+	Command: "barnabas produce TOPIC --input csv --key-field COLUMN < FILE",
+	Page:    "docs/develop/data.md#csv-into-a-topic",
+}, {
+	Phrase:  "save a topic as CSV, for a spreadsheet",
+	Words:   "csv export spreadsheet excel column table analyst",
+	Command: "barnabas consume TOPIC -o csv --columns key,COLUMN > FILE",
+	Page:    "docs/develop/data.md#a-topic-as-csv",
+}, {
+	Phrase: "move data from and to PostgreSQL, or into Parquet files",
+	Words:  "postgres postgresql psql parquet duckdb export outbox database sql etl pipeline warehouse lake analytics",
+	Page:   "docs/develop/data.md#postgresql-and-parquet",
 }, {
 	Phrase: "see a topic's newest records",
 	Words: "read peek browse view last latest newest recent print show cat get fetch receive poll pull look inspect sample head " +
@@ -115,7 +129,7 @@ var recordTasks = []Task{{
 	Command: "barnabas consume TOPIC --raw -o json > FILE",
 }, {
 	Phrase:  "download records, or see and replay dead letters, in a browser",
-	Words:   "download csv spreadsheet excel browser export dead-letter dlq",
+	Words:   "download browser spreadsheet excel csv dead-letter dlq",
 	Command: "barnabas ui --allow-writes",
 	Page:    "docs/operate/daily/ui.md",
 }, {

@@ -18,7 +18,7 @@ var accessTasks = []Task{{
 	Page:   "docs/operate/teams.md", InManual: true,
 }, {
 	Phrase:  "give a team its rights",
-	Words:   "role rbac team ldap prefix wildcard people group right permission grant",
+	Words:   "role rbac team prefix wildcard people group right permission grant",
 	Command: "barnabas acls add --allow-principal Group:TEAM --operation read,describe --topic TOPIC -b HOST:PORT",
 	Page:    "docs/operate/security/authorization.md#groups",
 }, {

@@ -309,7 +309,7 @@ func TestTheDevelopPages(t *testing.T) {
 	if schema == nil {
 		t.Fatal("schemas.md does not show order.avsc")
 	}
-	for _, page := range []string{"queues.md", "registry.md", "schemas.md"} {
+	for _, page := range []string{"data.md", "queues.md", "registry.md", "schemas.md"} {
 		t.Run(page, func(t *testing.T) {
 			g := newGuide(t, "docs/develop/"+page)
 			g.env = append(g.env, "no_proxy=127.0.0.1") // for curl

@@ -23,7 +23,7 @@ func TestTheCommandOfEachDailyTaskRuns(t *testing.T) {
 	c := fixture.Start(t, 1, fixture.WithRegistry(),
 		fixture.With("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"))
 	s := newExampleShell(t, c.Bootstrap, nil)
-	s.succeeds(`echo '"string"' > a.avsc; echo 'topics: []' > a.yaml; echo bootstrap.servers=` + c.Bootstrap + ` > a.properties`)
+	s.succeeds(`echo '"string"' > a.avsc; printf 'id\n1\n' > a.csv; echo 'topics: []' > a.yaml; echo bootstrap.servers=` + c.Bootstrap + ` > a.properties`)
 	c.CreateTopic("orders", 1)
 	c.Produce("orders", "a=1")
 	c.Commit("billing", "orders", 0, 1)
@@ -36,6 +36,7 @@ func TestTheCommandOfEachDailyTaskRuns(t *testing.T) {
 		"share-groups create GROUP --topic TOPIC --delay", "share-groups create later --topic signups --delay",
 		"share-groups create GROUP", "share-groups create workers", "share-groups describe GROUP", "share-groups describe workers",
 		"replay GROUP", "replay workers", "dlq.GROUP", "dlq.workers", "-g GROUP", "-g workers",
+		"produce TOPIC --input csv --key-field COLUMN < FILE", "produce signups --input csv --key-field id < a.csv", "COLUMN", "value",
 		"apply FILE", "apply a.yaml", "--command-config FILE", "--command-config a.properties", "> FILE", "> out", "FILE", "a.avsc",
 		"HOST:PORT", c.Bootstrap, "TOPIC", "orders", "OTHER", "signups", "GROUP", "billing", "PARTITION", "0", "NEXT", "1", "COUNT", "1", "BROKER", "1",
 		"why --group", "why --interval 1s --group", "--num-records 10000", "--num-records 10", "HOST1,HOST2,HOST3", "127.0.0.1,127.0.0.2,127.0.0.3",
