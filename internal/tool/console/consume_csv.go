@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"slices"
 
 	"barnabas/internal/operation/records"
@@ -39,7 +40,15 @@ func (p *printer) writeRow(r records.Record) error {
 	if err != nil {
 		return err
 	}
-	_, err = p.out.Write(row)
+	return p.writeLine(row)
+}
+
+// writeLine takes a row with its CRLF. A terminal would show the CR as an escape.
+func (p *printer) writeLine(row []byte) error {
+	if p.c.Scrolls {
+		row = append(bytes.TrimSuffix(row, []byte("\r\n")), '\n')
+	}
+	_, err := p.out.Write(row)
 	return err
 }
 
@@ -47,7 +56,7 @@ func (p *printer) writeTitles() {
 	if !p.c.Scrolls {
 		p.out.WriteString(records.ByteOrderMark)
 	}
-	p.out.WriteString(p.table.Head())
+	_ = p.writeLine([]byte(p.table.Head())) // the next write, or the flush, repeats the error
 }
 
 // endTable completes the output of a query that has succeeded.
