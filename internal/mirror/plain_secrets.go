@@ -59,11 +59,11 @@ func (m *Manager) encryptSecrets(e *encryption) (pending bool) {
 	if !m.o.Controller.IsActive() || time.Since(e.tried) < encryptionInterval {
 		return true
 	}
-	e.tried = time.Now()
 
-	// A broker that is down may return without the secret, and could then not copy its partitions.
-	cluster := m.o.Broker.Metadata.Cluster()
-	if len(m.o.Brokers()) < len(cluster.Brokers) || len(m.o.Broker.Metadata.Fenced(cluster)) > 0 {
+	// A controller that has only just started may not know the other brokers yet.
+	isFirst := e.tried.IsZero()
+	e.tried = time.Now()
+	if isFirst || !m.allBrokersServe() {
 		return true
 	}
 
@@ -82,6 +82,14 @@ func (m *Manager) encryptSecrets(e *encryption) (pending bool) {
 		break
 	}
 	return true
+}
+
+// allBrokersServe is false while a broker is down that has replicas, or that this one has seen alive. It may
+// return without the secret, and could then copy no partition.
+func (m *Manager) allBrokersServe() bool {
+	cluster := m.o.Broker.Metadata.Cluster()
+	others := cluster.Others(m.o.Broker.ID).Brokers
+	return len(m.o.Brokers()) == len(others)+1 && len(m.o.Broker.Metadata.Fenced(cluster)) == 0
 }
 
 func (m *Manager) encryptSecretsOf(ctx context.Context, link state.LinkNode) error {

@@ -268,6 +268,7 @@ func TestCredentialsInClearAreEncryptedOnceAllBrokersHaveTheSecret(t *testing.T)
 		n.Stop()
 		n.Properties = append(n.Properties, "password.encoder.secret="+secret)
 		n.Restart(t)
+		to.Via(n).AwaitLiveBrokers(2)
 	}
 
 	restartWith(c.Node(1), "0123456789abcdef")
