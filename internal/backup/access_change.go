@@ -33,36 +33,36 @@ type Deny struct {
 	Operation string `json:"operation"`
 }
 
-// clusterAccess is what decides who may use the topics of the cluster that restores.
-type clusterAccess struct {
-	id             string
-	acls           map[string][]byte // znodes by path
-	hasAuthorizer  bool
-	allowsEveryone bool // allow.everyone.if.no.acl.found
+// ClusterAccess is what decides who may use the topics of the cluster that restores.
+type ClusterAccess struct {
+	ID             string            `json:"id"`
+	ACLs           map[string][]byte `json:"acls"` // znodes by path
+	HasAuthorizer  bool              `json:"has_authorizer"`
+	AllowsEveryone bool              `json:"allows_everyone"` // allow.everyone.if.no.acl.found
 }
 
 // compareAccess reports how a topic that is restored as name would be more open than its original. It compares
 // today's ACLs on name with the original's ACLs in the snapshot last, and with today's Denies on the original's
 // name.
-func compareAccess(last *snapshot, original string, today clusterAccess, name string) (AccessChange, error) {
+func compareAccess(last *snapshot, original string, today ClusterAccess, name string) (AccessChange, error) {
 	before, err := aclsOn(original, last.ACLs)
 	if err != nil {
 		return AccessChange{}, fmt.Errorf("in the backup, %w", err)
 	}
-	after, err := aclsOn(name, today.acls)
+	after, err := aclsOn(name, today.ACLs)
 	if err != nil {
 		return AccessChange{}, fmt.Errorf("in this cluster, %w", err)
 	}
-	current, err := aclsOn(original, today.acls)
+	current, err := aclsOn(original, today.ACLs)
 	if err != nil {
 		return AccessChange{}, fmt.Errorf("in this cluster, %w", err)
 	}
 
 	change := AccessChange{Time: last.Time}
 	switch {
-	case !today.hasAuthorizer:
+	case !today.HasAuthorizer:
 		change.Open = "this cluster has no authorizer"
-	case today.allowsEveryone && len(after) == 0:
+	case today.AllowsEveryone && len(after) == 0:
 		change.Open = "no ACL covers it, and allow.everyone.if.no.acl.found is true"
 	default:
 		lost := notImplied(acl.Deny, before, after)
@@ -76,9 +76,9 @@ func compareAccess(last *snapshot, original string, today clusterAccess, name st
 	// A snapshot does not record the authorizer's settings. An original without ACLs counts as open too if it was in
 	// this cluster, or if neither cluster shows any sign of using ACLs. It does not if ACLs are enforced on its name
 	// today.
-	sameSettings := last.ClusterID == today.id
-	unsecured := !today.hasAuthorizer && len(last.ACLs) == 0
-	closedSince := today.hasAuthorizer && len(current) > 0
+	sameSettings := last.ClusterID == today.ID
+	unsecured := !today.HasAuthorizer && len(last.ACLs) == 0
+	closedSince := today.HasAuthorizer && len(current) > 0
 	if len(before) == 0 && !closedSince && (sameSettings || unsecured) {
 		return AccessChange{}, nil
 	}

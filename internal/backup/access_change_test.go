@@ -58,7 +58,7 @@ func TestARestoreNamesEveryoneWhoCouldNotReadTheOriginal(t *testing.T) {
 		after := acl.NewPolicy(nil, allowEveryone).With(table)
 		name := []string{"app.a", "app.a-restored", "b"}[random.IntN(3)]
 
-		change, err := compareAccess(last, "app.a", clusterAccess{"c", table.znodes(), true, allowEveryone}, name)
+		change, err := compareAccess(last, "app.a", ClusterAccess{"c", table.znodes(), true, allowEveryone}, name)
 		must(t, err)
 		named := strings.Join(slices.Concat(change.LostDenies, change.NewerDenies, change.GainedAllows), "\n")
 		report := fmt.Sprintf("%+v for %s, from %s to %s", change, name, last.ACLs, table.znodes())
@@ -91,7 +91,7 @@ func TestARestoreWithoutAnAuthorizerWarnsOnlyIfTheBackupHasACLs(t *testing.T) {
 	secured := aclTable{{Resource: acl.Topic, Type: acl.Literal, Name: "other"}: {Entries: []acl.Entry{
 		{Principal: "User:ann", Host: "*", Operation: acl.Read, Permission: acl.Allow}}}}
 	for want, table := range map[string]aclTable{"": nil, "this cluster has no authorizer": secured} {
-		change, err := compareAccess(&snapshot{ClusterID: "old", ACLs: table.znodes()}, "t", clusterAccess{id: "new"}, "t")
+		change, err := compareAccess(&snapshot{ClusterID: "old", ACLs: table.znodes()}, "t", ClusterAccess{ID: "new"}, "t")
 		if err != nil || change.Open != want {
 			t.Errorf("open because %q (%v), want %q", change.Open, err, want)
 		}
@@ -100,7 +100,7 @@ func TestARestoreWithoutAnAuthorizerWarnsOnlyIfTheBackupHasACLs(t *testing.T) {
 
 func TestUnreadableACLsAreNotComparedAsNone(t *testing.T) {
 	at := acl.Pattern{Resource: acl.Topic, Type: acl.Prefixed, Name: "t"}.Node().Path()
-	_, err := compareAccess(&snapshot{ACLs: map[string][]byte{at: []byte("{")}}, "t", clusterAccess{hasAuthorizer: true}, "t")
+	_, err := compareAccess(&snapshot{ACLs: map[string][]byte{at: []byte("{")}}, "t", ClusterAccess{HasAuthorizer: true}, "t")
 	expectText(t, fmt.Sprint(err), "in the backup, the ACLs of Topic:PREFIXED:t are unreadable")
 }
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/command"
@@ -18,10 +20,20 @@ import (
 // AccessCommand takes a [RestoreRequest] for one topic, and returns an [AccessChange]. It goes to the controller.
 const AccessCommand = "restore.access"
 
-var _ = command.Define[RestoreRequest](command.Spec{
-	Name: AccessCommand, Access: command.Alter,
-	Summary: "Compares the ACLs that a restored topic would have with those of its original.",
-})
+// ClusterAccessCommand takes the names of topics, and returns their [ClusterAccess]. It is for a dry run that reads
+// the store itself, and so keeps its credentials from the brokers.
+const ClusterAccessCommand = "restore.cluster-access"
+
+var (
+	_ = command.Define[RestoreRequest](command.Spec{
+		Name: AccessCommand, Access: command.Alter,
+		Summary: "Compares the ACLs that a restored topic would have with those of its original.",
+	})
+	_ = command.Define[[]string](command.Spec{
+		Name: ClusterAccessCommand, Access: command.Alter,
+		Summary: "Returns the ACLs and settings that would decide who may use a restored topic.",
+	})
+)
 
 // serveAccess reports how a restored topic would be more open than its original. It first checks the name and
 // chooses the snapshot as the restore does, so that the operator is not asked to confirm a restore that those steps
@@ -59,43 +71,67 @@ func (r *restorer) serveAccess(ctx context.Context, q RestoreRequest) (AccessCha
 		return AccessChange{}, err
 	}
 
-	// Without an authorizer, the operator has either accepted an open topic, or the snapshot has no ACL.
-	isOpen := !r.o.Config.Load().HasAuthorizer()
-	change, err := r.compareWithToday(ctx, settings, plan)
-	switch {
-	case isOpen && (q.WithoutACLs || err != nil):
-		return AccessChange{}, nil
-	case err != nil:
-		return AccessChange{Unknown: err.Error()}, nil
+	today, err := r.serveClusterAccess(ctx, []string{q.Topic, name})
+	if err != nil {
+		return AccessChange{}, err
 	}
-	return change, nil
+	return settings.compareWithToday(ctx, &q, plan, today), nil
 }
 
-// compareWithToday reads the last snapshot in which the plan's topic existed and this cluster's topic ACLs, and
-// passes them to compareAccess.
-func (r *restorer) compareWithToday(ctx context.Context, from *Settings, plan znode.Restore) (AccessChange, error) {
-	a, err := from.open(plan.Backup)
-	if err != nil {
-		return AccessChange{}, err
-	}
-	last, err := a.lastWithTopic(ctx, plan.TopicID, plan.Snapshot)
-	if err != nil {
-		return AccessChange{}, err
-	}
-
-	if err := r.o.ZooKeeper.Barrier(ctx); err != nil {
-		return AccessChange{}, err
-	}
-	literal, prefixed := znode.ACLTypePath("Topic", znode.Literal), znode.ACLTypePath("Topic", znode.Prefixed)
-	acls, err := glob(ctx, r.o.ZooKeeper, literal+"/*", prefixed+"/*")
-	if err != nil {
-		return AccessChange{}, fmt.Errorf("reading this cluster's ACLs: %w", err)
-	}
-
+// serveClusterAccess leaves out the ACLs that cover none of the topics.
+func (r *restorer) serveClusterAccess(ctx context.Context, topics []string) (ClusterAccess, error) {
 	c := r.o.Config.Load()
-	today := clusterAccess{id: r.o.ClusterID, acls: acls, hasAuthorizer: c.HasAuthorizer(),
-		allowsEveryone: c.Bool("allow.everyone.if.no.acl.found")}
-	return compareAccess(last, last.Topics[plan.TopicID].Name, today, plan.As)
+	today := ClusterAccess{ID: r.o.ClusterID, HasAuthorizer: c.HasAuthorizer(), AllowsEveryone: c.Bool("allow.everyone.if.no.acl.found")}
+
+	err := r.o.ZooKeeper.Barrier(ctx)
+	if err == nil {
+		literal, prefixed := znode.ACLTypePath("Topic", znode.Literal), znode.ACLTypePath("Topic", znode.Prefixed)
+		today.ACLs, err = glob(ctx, r.o.ZooKeeper, literal+"/*", prefixed+"/*")
+	}
+	if err != nil {
+		return today, fmt.Errorf("reading this cluster's ACLs: %w", err)
+	}
+
+	// An unreadable znode stays, so that the comparison reports it.
+	maps.DeleteFunc(today.ACLs, func(at string, data []byte) bool {
+		return !slices.ContainsFunc(topics, func(topic string) bool {
+			found, err := aclsOn(topic, map[string][]byte{at: data})
+			return len(found) > 0 || err != nil
+		})
+	})
+	return today, nil
+}
+
+// CompareAccess is the comparison of [AccessCommand] for a dry run that reads the store itself.
+func (s *Settings) CompareAccess(ctx context.Context, q RestoreRequest, today ClusterAccess) (AccessChange, error) {
+	plan, _, err := chooseSnapshot(ctx, s, &q, today.ID)
+	if err != nil {
+		return AccessChange{}, err
+	}
+	return s.compareWithToday(ctx, &q, plan, today), nil
+}
+
+// compareWithToday passes the last snapshot in which the plan's topic existed to compareAccess.
+func (s *Settings) compareWithToday(ctx context.Context, q *RestoreRequest, plan znode.Restore, today ClusterAccess) AccessChange {
+	if !today.HasAuthorizer && q.WithoutACLs {
+		return AccessChange{}
+	}
+
+	var last *snapshot
+	var change AccessChange
+	a, err := s.open(plan.Backup)
+	if err == nil {
+		last, err = a.lastWithTopic(ctx, plan.TopicID, plan.Snapshot)
+	}
+	if err == nil {
+		change, err = compareAccess(last, q.Topic, today, plan.As)
+	}
+
+	// Without an authorizer, checkAuthorizer has found no ACL in the backup, so doubt stops nothing.
+	if err != nil && today.HasAuthorizer {
+		return AccessChange{Unknown: err.Error()}
+	}
+	return change
 }
 
 // lastWithTopic returns the last snapshot in which a topic existed. known is the number of one that has the topic, if

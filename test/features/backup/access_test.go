@@ -11,7 +11,7 @@ import (
 )
 
 func TestARestoreSaysWhoCouldNotReadTheOriginal(t *testing.T) {
-	c, _, _ := single(t, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")
+	c, _, root := single(t, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")
 	const deny = " --operation Read --deny-principal User:eve --topic "
 	c.CreateTopic("app.payroll", 1)
 	c.Produce("app.payroll", "a=1")
@@ -21,7 +21,8 @@ func TestARestoreSaysWhoCouldNotReadTheOriginal(t *testing.T) {
 
 	const lost = "Deny User:eve from * to Read Topic:LITERAL:app.payroll"
 	const restore = "restore --topic app.payroll"
-	for _, option := range []string{"", " --dry-run", " --without-acls"} {
+	from := " --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
+	for _, option := range []string{"", " --dry-run", " --without-acls", from, from + " --dry-run"} {
 		c.Fails(restore+" --as app.payroll-restored"+option, "app.payroll-restored lacks a Deny", lost, "--yes")
 	}
 	fixture.Lacks(t, c.Run("topics list"), "restored")
@@ -29,6 +30,7 @@ func TestARestoreSaysWhoCouldNotReadTheOriginal(t *testing.T) {
 	c.Succeeds(restore+" --as app.payroll-restored --yes", "app.payroll-restored lacks a Deny", lost)
 
 	c.Run("acls add" + deny + "app.closed")
+	c.Run(restore + " --as app.closed --dry-run" + from)
 	if out := c.Succeeds(restore + " --as app.closed"); strings.Contains(out, "Deny") {
 		t.Errorf("a warning for a name that is as private as the original:\n%s", out)
 	}
