@@ -290,7 +290,8 @@ func (p *planner) imported(m *Manifest) {
 	if m == nil {
 		return
 	}
-	for _, s := range m.Segments {
+	listed, _ := p.afterSwap(m) // a crash may have come between a swap and the next manifest
+	for _, s := range listed {
 		i := p.floor(s.Base)
 		inactive := i+1 < len(p.Files) && p.Files[i+1].Base >= s.End
 		deleted := s.End <= max(p.Deleted, m.Deleted) || (i < 0 && s.End <= p.FirstEpoch)

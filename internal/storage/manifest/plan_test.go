@@ -110,6 +110,7 @@ func TestPlan(t *testing.T) {
 		{"import after retention", "20 30", func(_ *Manifest, d *Directory) { d.Owned, d.FirstEpoch = false, 20 }, "20 accept, 30 accept"},
 		{"import without the middle", "10 30", imported, "10 accept, 20 restore?, 30 accept"},
 		{"import of a shorter one", "10 20:5 30", imported, "10 accept, 20 inspect?, 30 accept"},
+		{"import after a swap", "10:4 30", func(m *Manifest, d *Directory) { swapping(true)(m, d); imported(m, d) }, "10 accept, 30 accept"},
 		{"import after a merge", "10:15 30", imported, "10 accept, 30 accept"},
 		{"import after compaction", "10:2 30", func(_ *Manifest, d *Directory) { d.Owned, d.Cleaned = false, 30 }, "10 accept, 30 accept"},
 		{"import of known damage", "10 20:0 30", func(m *Manifest, d *Directory) { d.Owned, m.Segments[1].State = false, Damaged }, "10 accept, 20 inspect, 30 accept"},
