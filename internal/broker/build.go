@@ -73,6 +73,7 @@ func (b *Broker) openStorage(ctx context.Context) error {
 				return true
 			}
 		},
+		Assigned:      func(tp wire.TopicPartition, id wire.UUID) bool { return b.member.Assigned(ctx, tp, id) },
 		HoldsSetAside: b.holdsSetAside,
 
 		LeaderIsComplete: b.leaderIsComplete,

@@ -20,8 +20,8 @@ var partitionWriters = []string{
 // has left a log.
 var logDirectoryWriters = []string{
 	"cancelStranded", "creationFailed", "detach", "distrustPageCache", "markClean", "moveAside",
-	"persistSetAside", "prepareSetAside", "probeSpace", "readMarkers", "removeNow", "removeRedo", "rescueHeld",
-	"resumeMoves", "retire", "save", "saveBootID", "saveFlags",
+	"persistSetAside", "prepareSetAside", "probeSpace", "readMarkers", "removeNow", "removeRedoFile", "rescueHeld",
+	"resumeMoves", "retire", "retireRedo", "save", "saveBootID", "saveFlags", "setAsideUnreplayed",
 }
 
 var changesEntries = regexp.MustCompile(

@@ -53,6 +53,7 @@
 //	periodic work      background.go
 //	loading            load.go loader.go recover.go lastbatch.go spans_import.go
 //	restarts and loss  shutdown.go previous_run.go pagecache.go lost_tail.go lost_since_shutdown.go
+//	                   listed_logs.go
 //	the manifest       manifest_load.go manifest_save.go
 //	leader epochs      epochs.go epochs_begun.go epochs_load.go
 //	producers          load_producers.go producers_backfill.go producers_query.go replay_missed.go
@@ -189,4 +190,8 @@
 //     marker durably replaced. An entry whose write overlaps that does not count.
 //  48. The checkpoint has the flag of the redo file from before its first entry until all are durable in
 //     their segments. No log is loaded between a crash and then.
+//  49. A redo file is removed only once each record of a partition that is still here, or should be, is durable
+//     in its segment or in a held set-aside file.
+//  50. Where all logs fsync each record, the high watermark checkpoint lists a log from before its first record,
+//     and only once its directory is durable.
 package storage

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"barnabas/internal/storage/layout"
-	"barnabas/internal/storage/redo"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -84,7 +83,7 @@ func (l *Log) blank() bool {
 		if name := e.Name(); name == layout.PartitionFile || name == successorFile || name == layout.EpochFile {
 			return false
 		}
-		if _, isMarker := redo.ParseMarker(e.Name()); isMarker {
+		if strings.HasPrefix(e.Name(), layout.RedoMarkerPrefix) {
 			return false
 		}
 		info, err := e.Info()

@@ -140,7 +140,6 @@ func (l *Log) checkpoint() error {
 // follows. It then writes a durable producer snapshot at the log end, unless there
 // never was a producer: after a clean shutdown, the absence of snapshots implies that.
 func (l *Log) checkpointHeld(last bool) error {
-	l.checkRedoMarker()
 	l.mu.Lock()
 	l.timeEntryLocked(l.segments.Active()) // the time index must cover the log up to the recovery point
 	segs := l.segments.All()

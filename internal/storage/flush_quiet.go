@@ -44,7 +44,6 @@ func (d *logDir) syncTogether(logs []*Log) (missed []*Log) {
 	ends, changes := make([]int64, len(logs)), make([]uint64, len(logs))
 	for i, l := range logs {
 		l.maintenance.Lock()
-		l.checkRedoMarker()
 		ends[i], changes[i] = l.segments.End(), l.changes.Load()
 		l.maintenance.Unlock()
 	}

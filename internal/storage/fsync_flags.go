@@ -33,6 +33,9 @@ func (d *logDir) wantedFlags() (flags checkpoint.Flags) {
 func (m *Manager) voidFlags(d *logDir) {
 	found := d.highWatermarks.Flags()
 	err := d.highWatermarks.SaveFlags(found & d.wantedFlags())
+	if err == nil {
+		_ = d.forgetReplay() // a failure takes the directory offline
+	}
 	if err == nil || !d.failUnlessFull(err) {
 		return
 	}

@@ -45,6 +45,7 @@ type Log struct {
 	recovery   atomic.Int64 // recovery point
 	flushed    atomic.Int64 // records are durable up to here
 	inRedo     atomic.Int64 // or up to here, counting the redo file; see redo_log.go
+	unlisted   atomic.Bool  // see ensureListed
 	syncDue    atomic.Int64 // and must be up to here to count as replicated; see transactions_sync.go
 	unsynced   atomic.Int64 // bytes appended since the last checkpoint
 	unsyncedAt atomic.Int64 // ms of the first append since the last background flush, 0: none

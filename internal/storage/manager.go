@@ -88,6 +88,9 @@ func (o *Options) fill() {
 	if o.Orphaned == nil {
 		o.Orphaned = func(*Log) bool { return false }
 	}
+	if o.Assigned == nil {
+		o.Assigned = func(wire.TopicPartition, wire.UUID) bool { return true }
+	}
 	if o.Retention == nil {
 		o.Retention = unlimited{}
 	}
@@ -219,11 +222,14 @@ func (m *Manager) openDir(d *logDir) error {
 	if err != nil {
 		return err
 	}
-	if err := d.replayRedo(); err != nil {
+	d.keepMissingListed(f.hws)
+	if err := m.replayRedo(d); err != nil {
+		return err
+	}
+	if err := d.retireRedo(); err != nil {
 		return err
 	}
 	m.voidFlags(d)
-	d.removeRedo()
 	for _, tp := range f.partitions {
 		l := m.foundLog(&f, tp, newHome(d, tp.String()))
 		if other, ok := m.mu.logs[tp]; ok {
@@ -426,6 +432,10 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	}
 
 	l.visible = m.flushedFirst(tp)
+	if d.syncsAll {
+		l.unlisted.Store(true)
+		d.hasNewLog.Store(true)
+	}
 	m.mu.Lock()
 	m.mu.logs[tp] = l
 	m.tableChangedLocked(tp)

@@ -68,6 +68,9 @@ type Options struct {
 	// RedoBytes is the size of the file through which the logs of a directory share their fsyncs, if all
 	// topics need those; 0 means none. The previous run's file is replayed either way.
 	RedoBytes int64
+	// Assigned reports whether a partition belongs on this broker, or may. Open asks it if the redo file has
+	// records of a log that is missing, and sets those aside. nil means that all do.
+	Assigned func(tp wire.TopicPartition, topicID wire.UUID) bool
 	// MemoryLimit is the process's, of which the cleaner takes a part; 0 means none.
 	MemoryLimit int64
 	// Cores is how many processors the process may use, for the number of cleaner threads. Optional.

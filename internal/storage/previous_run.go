@@ -33,6 +33,10 @@ type Survey struct {
 	syncedTransactions map[string]bool
 	// hasBootID is false for a directory in synced after an I/O error or an announced restore.
 	hasBootID map[string]bool
+	// listed has the logs in the checkpoints of high watermarks.
+	listed map[wire.TopicPartition]bool
+	// listsAll has each directory, and whether those include all of its logs that have had a record.
+	listsAll map[string]bool
 }
 
 // newMountID is the reason to distrust a directory whose page cache has most likely survived.
@@ -54,6 +58,9 @@ type Loss struct {
 	KeptTransactions bool
 }
 
+// MissingLog is the loss of a log that has no directory.
+var MissingLog = Loss{Certain: true, Reason: "the log is missing"}
+
 // OnlyNewMount reports whether the only sign is a new mount id of a file system whose superblock
 // cannot be identified, within one boot.
 func (l Loss) OnlyNewMount() bool { return l.Reboot && l.Reason == newMountID }
@@ -73,7 +80,10 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		syncedAll:          map[string]bool{},
 		syncedTransactions: map[string]bool{},
 		hasBootID:          map[string]bool{},
+		listed:             map[wire.TopicPartition]bool{},
+		listsAll:           map[string]bool{},
 	}
+	var lostCache []string
 	for _, dir := range dirs {
 		if err := layout.CheckUnused(fsys, dir); err != nil {
 			return s, err
@@ -82,6 +92,9 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		clean, _ := vfs.Exists(fsys, filepath.Join(dir, layout.CleanFile))
 		s.crashed = s.crashed || !clean
 		same, _ := samePageCache(fsys, dir, bootID)
+		if !same {
+			lostCache = append(lostCache, dir)
+		}
 		if !clean && !same {
 			s.noMountID = s.noMountID || hasOnlyBootID(fsys, dir, bootID)
 			reason := "the machine restarted without a clean shutdown, or the volume failed or was remounted"
@@ -98,8 +111,9 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
 			offsets, err := file.Read()
 			s.trustFlags(fsys, dir, file.Flags())
-			if name == layout.HighWatermarkFile && !same {
-				s.judgeRedo(fsys, dir, &file)
+			if abs, _ := filepath.Abs(dir); name == layout.HighWatermarkFile {
+				hasBootID, _ := vfs.Exists(fsys, filepath.Join(dir, layout.BootFile))
+				s.listsAll[abs] = hasBootID && file.Flags()&checkpoint.SyncsAll != 0 && file.Integrity() != checkpoint.Corrupt
 			}
 			if err != nil {
 				s.Distrust(dir, name+" is unreadable")
@@ -108,9 +122,15 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 				s.ends[tp] = max(s.ends[tp], offset)
 				if name == layout.RecoveryPointFile {
 					s.fsynced[tp] = max(s.fsynced[tp], offset)
+				} else {
+					s.listed[tp] = true
 				}
 			}
 		}
+	}
+
+	for _, dir := range lostCache { // last, since the verdict can concern another directory
+		s.judgeRedo(fsys, dir, dirs)
 	}
 	return s, nil
 }
@@ -151,6 +171,26 @@ func (s Survey) DistrustSyncsAll() {
 	for dir := range s.syncedAll {
 		clear(s.synced[dir])
 	}
+	clear(s.syncedAll)
+}
+
+// DistrustListings is called unless the previous run had the same directories, and [Manager.ListLogs] has
+// returned true in it. Every missing log then counts as lost.
+func (s Survey) DistrustListings() { clear(s.listsAll) }
+
+// ListsAll reports whether a missing log that no checkpoint lists has never had a record (invariant 50).
+func (s Survey) ListsAll() bool {
+	return len(s.listsAll) > 0 && !slices.Contains(slices.Collect(maps.Values(s.listsAll)), false)
+}
+
+// SyncedAll reports whether every log is in Synced, or in a directory that is not distrusted.
+func (s Survey) SyncedAll() bool {
+	for dir := range s.distrusted {
+		if _, rebooted := s.synced[dir]; !rebooted || !s.syncedAll[dir] {
+			return false
+		}
+	}
+	return true
 }
 
 // DistrustTransactions voids every directory's record of log.flush.transactions.
@@ -180,6 +220,7 @@ func (s Survey) Distrust(dir, reason string) {
 		s.distrusted[abs] = reason
 		delete(s.synced, abs)
 		delete(s.syncedTransactions, abs)
+		s.listsAll[abs] = false
 	}
 }
 
@@ -212,7 +253,11 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 				return Loss{}
 			}
 		}
-		return Loss{Certain: true, Reason: "the log is missing"}
+		// The replica is still compared with the others, so that no record depends on the checkpoint.
+		if !s.listed[tp] && s.ListsAll() {
+			return Loss{Reason: "the log was not created yet", Reboot: true, Unacknowledged: true, Fsynced: true, KeptTransactions: true}
+		}
+		return MissingLog
 	}
 	if id := l.CorrectedTopicID(topicID); !id.IsZero() && !topicID.IsZero() && id != topicID {
 		return Loss{Certain: true, Reason: "the log belongs to an earlier topic of the same name"}

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -18,7 +19,13 @@ import (
 )
 
 // Random operations run beside a redo file. A power loss comes before each call that changes the disk, and
-// a second one during the recovery from it. A ledger knows what was acknowledged.
+// a second one during the recovery from it. A ledger knows what was acknowledged. A copy of each crashed disk
+// also goes through one of the steps in redo_operator_test.go.
+
+var (
+	redoDirs       = []string{"/d", "/e"}
+	redoPartitions = []wire.TopicPartition{{Topic: "plain"}, {Topic: "plain", Partition: 1}, {Topic: "plain", Partition: 2}, {Topic: "compacted"}}
+)
 
 //race:off tries a power loss at each step
 func TestASampleOfPowerLossesBesideTheRedoFile(t *testing.T) { crashBesideRedo(t, 120, 12) }
@@ -52,6 +59,10 @@ type redoRun struct {
 	values int
 	trace  []string
 
+	olderCopy map[string][]byte // the files some operations ago
+	step      string            // of the operator, while it is checked
+	options   func(vfs.FS) Options
+
 	// Some operations call the disk from several goroutines.
 	mu struct {
 		sync.Mutex
@@ -68,11 +79,12 @@ func crashBesideRedo(t *testing.T, operations, stride int) {
 	}
 	defer func() {
 		if t.Failed() {
-			t.Log(strings.Join(r.trace[max(len(r.trace)-30, 0):], "\n"))
+			t.Log(strings.Join(r.trace[max(len(r.trace)-30, 0):], "\n"), "\nthen:", r.step)
 		}
 	}()
+	r.prepareOptions()
 	r.start()
-	for _, tp := range []wire.TopicPartition{{Topic: "plain"}, {Topic: "plain", Partition: 1}, {Topic: "plain", Partition: 2}, {Topic: "compacted"}} {
+	for _, tp := range redoPartitions {
 		r.create(tp, wire.NewUUID())
 	}
 	r.mu.crashes = nil
@@ -83,10 +95,14 @@ func crashBesideRedo(t *testing.T, operations, stride int) {
 			p.reset = false
 			before[tp] = p.clone()
 		}
+		if r.rng.IntN(8) == 0 {
+			r.olderCopy = filesIn(t, r.disk)
+		}
 		r.operate()
 		crashes := r.mu.crashes
 		r.mu.crashes = nil
 		for _, disk := range crashes {
+			r.intervene(disk.CrashClone(vfs.KillProcess, nil), before)
 			r.recover(disk, before, true)
 		}
 		r.recover(r.disk.CrashClone(vfs.LoseUnsynced, nil), nil, true)
@@ -97,11 +113,17 @@ func crashBesideRedo(t *testing.T, operations, stride int) {
 	}
 }
 
-func (r *redoRun) options(fsys vfs.FS) Options {
-	o := fsyncing(r.t, allTopics, fsys, r.clock)
-	o.Dirs, o.RedoBytes, o.MaxOpenFiles = []string{"/d", "/e"}, redo.MinSize, 4
+// prepareOptions parses the broker's properties once, which costs more than a startup does.
+func (r *redoRun) prepareOptions() {
+	o := fsyncing(r.t, allTopics, nil, r.clock)
+	o.Dirs, o.RedoBytes, o.MaxOpenFiles = redoDirs, redo.MinSize, 4
+	o.Logger = slog.New(slog.DiscardHandler)
 	o.Topic = func(name string) *config.Topic { return r.topics[name] }
-	return o
+	o.Assigned = func(tp wire.TopicPartition, id wire.UUID) bool { return id.IsZero() || id == r.ledger[tp].id }
+	r.options = func(fsys vfs.FS) Options {
+		o.FS = fsys
+		return o
+	}
 }
 
 // crashing returns a file system that passes a crash to each before one in so many changes.
@@ -213,7 +235,7 @@ func (r *redoRun) append(logs []*Log) {
 // batch returns a new value and its batch, whose size is a multiple of eight. Otherwise a sector could hold
 // fewer of its bytes, whose loss looks like damage and is reported as such (see segment.CorruptBatch).
 func (r *redoRun) batch() (value string, set []byte) {
-	for value = fmt.Sprintf("%d-%0*d", r.values, r.rng.IntN(900), 0); ; value += "0" {
+	for value = fmt.Sprintf("<%d>%0*d", r.values, r.rng.IntN(900), 0); ; value += "0" {
 		b := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
 		b.Append(r.clock.Now().UnixMilli(), []byte{byte(r.values % 5)}, []byte(value))
 		set, err := b.Build()
@@ -286,12 +308,9 @@ func (r *redoRun) recover(disk *vfs.Mem, before map[wire.TopicPartition]partitio
 	}
 	second = append(second, disk.CrashClone(vfs.LoseUnsynced, nil))
 
-	for tp, after := range r.ledger {
-		old, interrupted := before[tp]
-		if !interrupted {
-			old = *after
-		}
-		r.check(m, survey, tp, old, *after)
+	for tp := range r.ledger {
+		r.checkRecords(m, tp, before)
+		r.checkReports(m, survey, tp, before)
 	}
 	crashes := slices.Clone(second)
 	must(r.t, m.Close())
@@ -300,22 +319,35 @@ func (r *redoRun) recover(disk *vfs.Mem, before map[wire.TopicPartition]partitio
 	}
 }
 
-func (r *redoRun) check(m *Manager, survey Survey, tp wire.TopicPartition, before, after partitionLedger) {
+// ledgersAround returns a partition's ledger before and after the interrupted operation, if there is one.
+func (r *redoRun) ledgersAround(tp wire.TopicPartition, interrupted map[wire.TopicPartition]partitionLedger) (before, after partitionLedger) {
+	if before, found := interrupted[tp]; found {
+		return before, *r.ledger[tp]
+	}
+	return *r.ledger[tp], *r.ledger[tp]
+}
+
+// promised returns the records that a partition must have whether or not that operation has taken effect.
+func (r *redoRun) promised(tp wire.TopicPartition, interrupted map[wire.TopicPartition]partitionLedger) map[int64]string {
+	before, after := r.ledgersAround(tp, interrupted)
+	promised := maps.Clone(before.acked)
+	maps.DeleteFunc(promised, func(offset int64, value string) bool { return after.acked[offset] != value })
+	return promised
+}
+
+func (r *redoRun) checkRecords(m *Manager, tp wire.TopicPartition, interrupted map[wire.TopicPartition]partitionLedger) {
 	r.t.Helper()
 	present := map[int64]string{}
-	l, exists := m.Log(tp)
-	if exists {
+	if l, exists := m.Log(tp); exists {
 		present = valuesOf(r.t, l)
-		if _, vouched := survey.synced[l.Dir()]; survey.distrusted[l.Dir()] != "" && !vouched {
-			r.t.Fatalf("%s is distrusted: %s", l.Dir(), survey.distrusted[l.Dir()])
-		}
 	}
 
-	for offset, value := range before.acked {
-		if after.acked[offset] == value && present[offset] != value {
+	for offset, value := range r.promised(tp, interrupted) {
+		if present[offset] != value {
 			r.t.Fatalf("%s: offset %d has %.10q, want %.10q", tp, offset, present[offset], value)
 		}
 	}
+	before, after := r.ledgersAround(tp, interrupted)
 	for offset, value := range present {
 		wasAt, was := before.possible[value]
 		isAt, is := after.possible[value]
@@ -323,8 +355,28 @@ func (r *redoRun) check(m *Manager, survey Survey, tp wire.TopicPartition, befor
 			r.t.Fatalf("%s: offset %d has %.10q, which was never there or was truncated", tp, offset, value)
 		}
 	}
-	if loss := survey.Loss(m, tp, after.id); loss.MayBeAcknowledged() && !after.reset && len(before.acked) > 0 {
+}
+
+// checkReports fails if a power loss alone has left a sign of loss, or a file for the operator.
+func (r *redoRun) checkReports(m *Manager, survey Survey, tp wire.TopicPartition, interrupted map[wire.TopicPartition]partitionLedger) {
+	r.t.Helper()
+	if l, exists := m.Log(tp); exists {
+		if _, vouched := survey.synced[l.Dir()]; survey.distrusted[l.Dir()] != "" && !vouched {
+			r.t.Fatalf("%s is distrusted: %s", l.Dir(), survey.distrusted[l.Dir()])
+		}
+	}
+
+	before, after := r.ledgersAround(tp, interrupted)
+	if after.reset || len(before.acked) == 0 { // a log that was created again may not have its directory yet
+		return
+	}
+	if loss := survey.Loss(m, tp, after.id); loss.MayBeAcknowledged() {
 		r.t.Fatalf("%s: loss = %+v, want none", tp, loss)
+	}
+	for _, f := range m.HeldSetAside() {
+		if f.Partition == tp {
+			r.t.Fatalf("%s was set aside, want no such file", f.Path)
+		}
 	}
 }
 

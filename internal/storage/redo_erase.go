@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -8,16 +9,32 @@ import (
 )
 
 // Under light traffic, the redo file would keep its copies of deleted records for days. So each check notes
-// whether files were deleted, and the next one overwrites what the appends have not by then.
+// whether it has any, and the next one overwrites the writes before then, unless appends have done that.
 
 // redoEraseInterval is the time between two checks.
 const redoEraseInterval = 5 * time.Minute
 
 // redoEraser is the state of those checks in one log directory.
 type redoEraser struct {
-	due     atomic.Bool
-	deleted atomic.Bool   // files were, since the last check
-	target  redo.Position // which the file's end must reach; owned by the caller of maintainRedo
+	due atomic.Bool
+	mu  struct {
+		sync.Mutex               // a leaf
+		deleted    redo.Position // where the newest write with deleted records begins
+	}
+	target redo.Position // before which the next check erases; owned by the caller of maintainRedo
+}
+
+// noteDeleted records that the write at a position has records that are being deleted.
+func (e *redoEraser) noteDeleted(write redo.Position) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.mu.deleted = max(e.mu.deleted, write)
+}
+
+func (e *redoEraser) newestDeleted() redo.Position {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.mu.deleted
 }
 
 func (d *logDir) scheduleRedoErasure() {
@@ -34,19 +51,27 @@ func (d *logDir) eraseRedo(stop <-chan struct{}) {
 		return
 	}
 
-	for behind := true; behind; d.releaseRedo() {
+	// The records that stay must be durable in their segments before their entries go.
+	behind := func() bool { return w.usable() && w.ring.Oldest() < e.target }
+	w.inTurn(func() {
+		if behind() && w.half.start < e.target {
+			w.passOn()
+		}
+	})
+	d.releaseRedo()
+
+	for erasing := true; erasing; {
 		select {
 		case <-stop:
 			return
 		default:
 		}
-		w.inTurn(func() {
-			if behind = w.usable() && w.ring.End() < e.target && w.succeeded(w.ring.WriteEmpty()); behind {
-				w.passOnHalf()
-			}
-		})
+		w.inTurn(func() { erasing = behind() && w.succeeded(w.ring.Erase(e.target)) })
 	}
-	if e.deleted.Swap(false) {
-		w.inTurn(func() { e.target = w.erasedAt })
-	}
+
+	w.inTurn(func() {
+		if w.ring.MayHave(e.newestDeleted()) {
+			e.target = w.ring.End()
+		}
+	})
 }

@@ -41,7 +41,7 @@ type redoFile struct {
 	filled *worklist.Queue[redoHalf] // its signal also asks for the creation, and for the eraser
 	eraser redoEraser
 	tried  bool // to create it; owned by the goroutine that serves filled
-	torn   bool // the previous run's was redo.Torn; constant once the directory is open
+	torn   bool // release 0.13.0 has left one that is redo.Torn; constant once the directory is open
 }
 
 func (r *redoFile) inUse() bool { return r.writer.Load() != nil }
@@ -55,8 +55,6 @@ func (r *redoFile) countAlone() (done func()) {
 	}
 	return func() { r.alone.Add(-1) }
 }
-
-func redoPath(dir string) string { return filepath.Join(dir, layout.RedoFile) }
 
 // maintainRedo creates the file, makes room in it, or erases it. One goroutine calls it.
 func (d *logDir) maintainRedo(stop <-chan struct{}) {
@@ -79,11 +77,18 @@ func (d *logDir) releaseRedo() {
 }
 
 func (d *logDir) createRedo(stop <-chan struct{}) {
+	if redo.InMemory(d.FS(), d.Path()) {
+		return
+	}
 	if free, _, err := d.FS().Free(d.Path()); err == nil && free < freePerRedoByte*d.redo.size {
 		d.log.Info("too little disk space for a redo file; fsyncing each log until the broker restarts", "dir", d.Path())
 		return
 	}
-	ring, err := redo.Create(d.FS(), redoPath(d.Path()), d.redo.size, stop)
+	// The previous run's flag must be gone, or an unfinished file would pass for a corrupt one.
+	if d.refresh(&d.highWatermarks, true, highWatermarkOf) != nil || d.forgetReplay() != nil {
+		return
+	}
+	ring, err := redo.Create(d.FS(), redo.Current.Path(d.Path()), d.redo.size, stop)
 	if err != nil {
 		if !errors.Is(err, redo.ErrStopped) {
 			d.failUnlessFull(err)
@@ -140,10 +145,19 @@ func (d *logDir) stopRedo() {
 
 // removeRedo removes a file that no flag refers to. One that a power loss brings back is stale.
 func (d *logDir) removeRedo() {
-	if !d.Online() {
-		return
+	if d.Online() {
+		_ = d.FailOn(d.removeRedoFile(redo.Current.Path(d.Path())))
 	}
-	if exists, err := vfs.Exists(d.FS(), redoPath(d.Path())); d.FailOn(err) == nil && exists {
-		_ = d.FailOn(d.FS().Remove(redoPath(d.Path())))
+}
+
+// forgetReplay removes what retireRedo has left, once the checkpoint on disk has no flag that needs it.
+func (d *logDir) forgetReplay() error {
+	return d.FailOn(d.removeRedoFile(filepath.Join(d.Path(), layout.RedoReplayedFile)))
+}
+
+func (d *logDir) removeRedoFile(path string) error {
+	if exists, err := vfs.Exists(d.FS(), path); !exists {
+		return err
 	}
+	return d.FS().Remove(path)
 }

@@ -50,8 +50,8 @@ func (l *Log) mayShareFsync() bool {
 	return l.owedLocked() > 0
 }
 
-// beginEntry returns the log's next entry in the redo file of a directory.
-func (l *Log) beginEntry(d *logDir) (e pendingEntry, ok bool) {
+// beginEntry returns the log's next entry in the redo file of a directory, for the write at a position.
+func (l *Log) beginEntry(d *logDir, write redo.Position) (e pendingEntry, ok bool) {
 	topicID, _ := l.topicID.Get()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,7 +59,7 @@ func (l *Log) beginEntry(d *logDir) (e pendingEntry, ok bool) {
 	if bytes == 0 || l.dir() != d {
 		return e, false
 	}
-	s.hasEntries = true
+	s.hasEntries, s.segment.InRedo = true, uint64(write)
 	at := redo.Entry{Partition: l.tp, TopicID: topicID, Marker: s.marker, Base: s.segment.Base, Position: s.durable}
 	return pendingEntry{Entry: at, log: l, segment: s.segment, bytes: bytes, end: l.segments.End()}, true
 }
@@ -99,7 +99,7 @@ func (l *Log) syncAndAllowEntries() error {
 	l.mu.Unlock()
 
 	// After a roll. Operators may remove the earlier segments, which their entries would then miss.
-	if err := l.voidEntriesBelow(active.Base); err != nil {
+	if err := l.replaceMarkerBelow(active.Base); err != nil {
 		return err
 	}
 	if err := l.redoMarker().Ensure(); err != nil {
@@ -136,19 +136,36 @@ func (l *Log) stopEntriesBelow(offset int64) (hadEntries bool) {
 // voidEntriesBelow precedes any change but an append to the segments below an offset, or with
 // segment.MaxOffset to the directory (invariant 47). The caller holds maintenance.
 func (l *Log) voidEntriesBelow(offset int64) error {
+	defer l.eraseEntriesBelow(offset)
+	return l.replaceMarkerBelow(offset)
+}
+
+// eraseEntriesBelow has the redo file's copies of the segments below an offset erased. Their entries have stopped.
+func (l *Log) eraseEntriesBelow(offset int64) {
+	var newest uint64
+	l.mu.Lock()
+	for _, s := range l.segments.All() {
+		if s.Base < offset {
+			newest = max(newest, s.InRedo)
+		}
+	}
+	l.mu.Unlock()
+	l.dir().redo.eraser.noteDeleted(redo.Position(newest))
+}
+
+// replaceMarkerBelow voids the log's entries, if they belong to a segment below an offset. The caller holds maintenance.
+func (l *Log) replaceMarkerBelow(offset int64) error {
 	if l.dir().redo.inUse() && !l.dir().Online() { // an earlier call may have failed halfway
 		return ErrOffline
 	}
 	if !l.stopEntriesBelow(offset) {
 		return nil
 	}
-	return l.redoMarker().Replace(func() error {
-		_, err := l.syncHeld(nil)
-		if err == nil {
-			l.inRedo.Store(0)
-		}
+	if _, err := l.syncHeld(nil); err != nil {
 		return err
-	})
+	}
+	l.inRedo.Store(0)
+	return l.redoMarker().Replace()
 }
 
 // leaveRedo precedes the rename of a log's directory, in which the marker stays. The records must not
@@ -157,17 +174,7 @@ func (l *Log) leaveRedo() {
 	if l.stopEntriesBelow(segment.MaxOffset) && l.flushed.Load() < l.segments.End() {
 		_, _ = l.syncHeld(nil) // a failure takes the directory offline
 	}
-}
-
-// checkRedoMarker replaces a marker that was removed, as by an operator who frees space. Each background
-// flush calls it, with maintenance held.
-func (l *Log) checkRedoMarker() {
-	l.mu.Lock()
-	hasEntries := l.mu.redo.hasEntries
-	l.mu.Unlock()
-	if hasEntries && l.redoMarker().Missing() && !l.directoryRemoved() {
-		_ = l.voidEntriesBelow(segment.MaxOffset) // a failure takes the directory offline
-	}
+	l.eraseEntriesBelow(segment.MaxOffset)
 }
 
 // markIfRedoInUse is for a directory that takes a partition's name. The redo file may have entries of an

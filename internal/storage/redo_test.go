@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
@@ -81,7 +80,7 @@ func (b *redoBroker) wantAfterPowerLoss(wantEnd int64, reported bool) {
 
 func removeMarkers(t *testing.T, disk *vfs.Mem) {
 	for name := range list(t, disk, "/d/t-0") {
-		if strings.HasSuffix(name, layout.DeletedSuffix) {
+		if strings.HasPrefix(name, layout.RedoMarkerPrefix) {
 			must(t, disk.Remove("/d/t-0/"+name))
 		}
 	}
@@ -100,8 +99,9 @@ func TestWhatReplayCannotRestoreIsReported(t *testing.T) {
 	}{
 		"no file":                     {func(t *testing.T, disk *vfs.Mem) { must(t, disk.Remove(testRedoPath)) }, 1},
 		"a corrupt entry":             {flip(0), 1},
+		"a corrupt last entry":        {flip(1), 2},
 		"a corrupt block beside them": {flip(40), 3},
-		"a log that Kafka has loaded": {removeMarkers, 1},
+		"a log without its marker":    {removeMarkers, 1},
 		"an emptied segment": {func(t *testing.T, disk *vfs.Mem) {
 			must(t, vfs.WriteFile(disk, "/d/t-0/"+layout.OffsetName(0, ".log"), nil, 0o644))
 		}, 0},
@@ -170,7 +170,7 @@ func TestALeftoverRedoFileCastsNoDoubtAfterACleanShutdown(t *testing.T) {
 	leftover := readFile(t, b.disk, testRedoPath)
 	must(t, b.m.Close())
 
-	// An earlier release removes the markers, and leaves the file.
+	// As after a copy on top of an older one.
 	removeMarkers(t, b.disk)
 	must(t, vfs.WriteFile(b.disk, testRedoPath, leftover, 0o644))
 	must(t, b.disk.Remove("/d/"+layout.HighWatermarkFile))
@@ -196,10 +196,11 @@ func TestReplayRestoresASegmentWithoutARebootToo(t *testing.T) {
 	}
 }
 
-func TestACorruptLastWriteLeavesEveryLogUnverified(t *testing.T) {
+func TestACorruptLastWriteOfRelease13LeavesEveryLogUnverified(t *testing.T) {
 	b := newRedoBroker(t)
 	disk := b.disk.CrashClone(vfs.LoseUnsynced, nil)
-	patch(t, disk, testRedoPath, func(b []byte) []byte { b[30] ^= 1; return b })
+	convertToRelease13(t, disk)
+	patch(t, disk, redo.Release13.Path("/d"), func(b []byte) []byte { b[30] ^= 1; return b })
 	if loss, _ := lossAfterPowerLoss(t, disk.Backup(), unchanged); loss.Reason == "" || !loss.Fsynced {
 		t.Errorf("loss = %+v, want that of a torn write", loss)
 	}
@@ -238,7 +239,7 @@ func TestAMarkerIsReplacedWithoutRoomForANewFile(t *testing.T) {
 	b := newRedoBroker(t)
 	appendPlain(t, b.l, 1, 0, "third")
 	b.intercept(func(op vfs.Op, name string, _ int) error {
-		if op == vfs.OpOpen && strings.HasSuffix(name, layout.DeletedSuffix) {
+		if op == vfs.OpOpen && strings.Contains(name, layout.RedoMarkerPrefix) {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -275,14 +276,13 @@ func TestAFailedReplayKeepsTheFile(t *testing.T) {
 	b.wantAfterPowerLoss(2, false)
 }
 
-func TestARemovedMarkerIsReplacedByTheNextBackgroundFlush(t *testing.T) {
+func TestATruncationReplacesAMarkerThatWasRemoved(t *testing.T) {
 	b := newRedoBroker(t)
 	removeMarkers(t, b.disk)
-	b.m.Tick(b.clock.Now())
-	b.m.Tick(b.clock.advance(syncAfter + time.Second))
-	appendPlain(t, b.l, 1, 0, "third")
-	appendPlain(t, b.l, 1, 0, "fourth")
-	b.wantAfterPowerLoss(4, false)
+	must(t, b.l.TruncateTo(1))
+	appendPlain(t, b.l, 1, 0, "new")
+	appendPlain(t, b.l, 1, 0, "newer")
+	b.wantAfterPowerLoss(3, false)
 }
 
 func TestTheCopiesOfDeletedRecordsAreErased(t *testing.T) {

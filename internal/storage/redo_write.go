@@ -35,8 +35,6 @@ type redoWriter struct {
 	pending []pendingEntry
 	half    redoHalf // the one that is being filled
 	failed  bool
-	// erasedAt is the end of the file at which it has no entry that was written so far.
-	erasedAt redo.Position
 }
 
 // redoHalf is the logs that have entries in a part of the file.
@@ -89,7 +87,7 @@ func (w *redoWriter) usable() bool { return !w.failed && w.dir.Online() }
 func (w *redoWriter) collect(logs []*Log) (rest []*Log) {
 	room := w.ring.Room()
 	for i, l := range logs {
-		e, ok := l.beginEntry(w.dir)
+		e, ok := l.beginEntry(w.dir, w.ring.End())
 		if !ok {
 			continue
 		}
@@ -129,8 +127,9 @@ func (w *redoWriter) write() {
 		w.pending[i].written()
 		w.half.logs[w.pending[i].log] = struct{}{}
 	}
-	w.erasedAt = w.ring.Overwritten(w.ring.End())
-	w.passOnHalf()
+	if w.ring.HalfFilled(w.half.start) {
+		w.passOn()
+	}
 }
 
 // succeeded handles the result of a write, which counts only on a disk that is still online (invariant 3).
@@ -144,13 +143,11 @@ func (w *redoWriter) succeeded(err error) bool {
 	return d.FailOn(err) == nil && d.Online()
 }
 
-// passOnHalf has a half that is full released.
-func (w *redoWriter) passOnHalf() {
-	if w.ring.HalfFilled(w.half.start) {
-		w.half.end = w.ring.End()
-		w.dir.redo.filled.Add(w.half)
-		w.half = redoHalf{logs: map[*Log]struct{}{}, start: w.half.end}
-	}
+// passOn has the writes so far released.
+func (w *redoWriter) passOn() {
+	w.half.end = w.ring.End()
+	w.dir.redo.filled.Add(w.half)
+	w.half = redoHalf{logs: map[*Log]struct{}{}, start: w.half.end}
 }
 
 // inTurn runs f between two groups.

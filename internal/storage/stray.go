@@ -86,6 +86,10 @@ func (m *Manager) SyncDeletions() (err error) {
 		if len(d.left) > 0 && d.Online() {
 			err = errors.Join(err, d.SyncDir(d.Path())) // one failed disk must not keep the others unsynced
 		}
+		// A listed log would count as lost if a new topic of its name had no directory yet (invariant 50).
+		if len(d.left) > 0 && d.Online() && d.syncsAll {
+			_ = d.refresh(&d.highWatermarks, true, highWatermarkOf) // a full disk must not keep a topic from being deleted
+		}
 	}
 	return err
 }

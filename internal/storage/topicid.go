@@ -61,7 +61,10 @@ func (ls *logScrub) scrubTopicID() error {
 // first record. Records that survived power loss without their id would be
 // adopted by a later topic of the same name.
 func (l *Log) readyToAppend() error {
-	if err := l.ready(); err != nil || !l.topicID.Unsynced() {
+	if err := l.ready(); err != nil {
+		return err
+	}
+	if err := l.ensureListed(); err != nil || !l.topicID.Unsynced() {
 		return err
 	}
 	l.dir().newIDs.Wake()

@@ -53,9 +53,10 @@ func TestTheFirstRecordOfOneOfManyNewPartitionsCostsTwoFsyncs(t *testing.T) {
 		must(t, err)
 	}
 	m.dirs[0].syncNewTopicIDs()
+	appendPlain(t, m.Logs()[0], 1, 1, "v") // writes the checkpoint that lists them all
 
 	*ofFiles, *ofDirectories = 0, 0
-	appendPlain(t, m.Logs()[0], 1, 1, "v")
+	appendPlain(t, m.Logs()[1], 1, 1, "v")
 	if *ofFiles != 1 || *ofDirectories != 1 {
 		t.Errorf("fsyncs of %d files and %d directories, want one each", *ofFiles, *ofDirectories)
 	}

@@ -347,6 +347,9 @@ func (l *Log) SkipTo(offset, shared int64, producers []byte) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: start at %d", ErrOffsetOutOfRange, offset)
 	}
+	if err := l.ensureListed(); err != nil {
+		return err
+	}
 	l.truncateCopy(0)
 	cleaned := l.cleaned.Load()
 	if err := l.exclusive(func() error { return l.skipHeld(offset, shared, producers) }); err != nil {

@@ -2,15 +2,12 @@ package simulation
 
 import (
 	"os"
-	"path"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"barnabas/internal/config"
-	"barnabas/internal/protocol/wire"
-	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/znode"
 )
 
@@ -51,25 +48,6 @@ func defaultFsync() fsyncMode {
 	return fsyncMode{transactions: true, everything: true, properties: properties}
 }
 
-// noteMissingEmptyLogsLocked is called before each start. A log's directory need not be durable before its first
-// record, and a broker cannot tell that from one that was removed.
-func (m *machine) noteMissingEmptyLogsLocked() {
-	for _, p := range m.w.tree.partitions() {
-		holdsLog := func(dir string) bool {
-			exists, _ := vfs.Exists(m.disk, path.Join(dir, p.String()))
-			return exists
-		}
-		if !slices.Contains(p.Replicas, int32(m.host)) || slices.ContainsFunc(m.dirs, holdsLog) {
-			continue
-		}
-		m.w.ledger.update(p.partitionID, func(a *account) {
-			if len(a.promised) == 0 {
-				m.w.missingEmpty.Store(p.TopicPartition, true)
-			}
-		})
-	}
-}
-
 // checkLossReport handles a new child of znode.Losses or znode.PlainLosses.
 func (w *world) checkLossReport(data []byte) {
 	if !w.ledger.durableRecords {
@@ -77,10 +55,8 @@ func (w *world) checkLossReport(data []byte) {
 	}
 	losses, err := znode.DecodeLosses(data)
 	w.must(err)
-	for _, loss := range losses {
-		if _, excused := w.missingEmpty.Load(wire.TopicPartition{Topic: loss.Topic, Partition: loss.Partition}); !excused {
-			w.history.violate(falseAlarm, "a possible loss is reported") // the history names the partition
-		}
+	if len(losses) > 0 {
+		w.history.violate(falseAlarm, "a possible loss is reported") // the history names the partition
 	}
 }
 

@@ -122,7 +122,6 @@ func (m *machine) launchLocked() {
 		f()
 	}
 	m.beforeStart = nil
-	m.noteMissingEmptyLogsLocked()
 	p := &process{m: m, net: m.w.net.endpoint(m.host), exited: make(chan struct{})}
 	p.ctx, p.terminate = context.WithCancel(context.Background())
 	m.process = p

@@ -25,8 +25,8 @@ var possibleLoss = problem.Define(problem.Definition{
 
 var recordsHeld = problem.Define(problem.Definition{
 	Code: "late-replica-records", Severity: problem.Warning,
-	Meaning: "A replica had records that the leader elected after a possible loss lacks. They may have been acknowledged, so " +
-		"they were set aside and do not expire.",
+	Meaning: "A replica had records that the leader elected after a possible loss lacks, or its redo file had records that " +
+		"could not be put into their partition. They may have been acknowledged, so they were set aside and do not expire.",
 	Remedy:  "[Read or restore](../recover/set-aside.md) the records. After `barnabas acknowledge-loss` the file expires like any other.",
 	Runbook: "docs/recover/set-aside.md",
 })
@@ -96,11 +96,12 @@ func describe(entries []znode.Loss) string {
 
 // HeldProblem returns the problem of a held set-aside file on a broker.
 func HeldProblem(broker int32, f layout.SetAsideFile) problem.Problem {
-	cause := fmt.Sprintf("broker %d has set aside offsets %d-%d of %s, which the leader lacks, in %s",
+	cause := fmt.Sprintf("broker %d has set aside offsets %d-%d of %s, which the leader may lack, in %s",
 		broker, f.First, f.Last, f.Partition, f.Path)
 	return recordsHeld.New(problem.Topic(f.Partition.Topic), cause, problem.Remedy{
-		Loss:    "The file is then deleted once it is older than log.set.aside.retention.ms.",
-		Text:    "Read the file with dump-log, and append what is needed with restore-records. The command then ends this report.",
+		Loss: "The file is then deleted once it is older than log.set.aside.retention.ms.",
+		Text: "Read the file with dump-log, and append what the topic lacks with restore-records, whose --from-offset skips the earlier records. " +
+			"The command then ends this report.",
 		Command: Acknowledgement(f.Partition.Topic),
 	})
 }

@@ -196,14 +196,23 @@ func (m *Member) outdateOfflineDirs(replicas *replica.Manager) {
 	}
 }
 
-// sumEnds returns a number that changes when a replicated log grows.
-func sumEnds(replicas *replica.Manager) (sum int64) {
+// sumEnds returns a number that changes when a replicated log grows. Beside such logs, the first record of
+// a sole replica counts too: a copy from before it would pass for a disk on which the log was not created yet.
+func sumEnds(replicas *replica.Manager) int64 {
+	var replicated, sole int64
 	for _, p := range replicas.Partitions() {
-		if v := p.View(); len(v.Replicas) > 1 && (v.Role == replica.Leader || v.Role == replica.Follower) {
-			sum += p.Log().EndOffset()
+		switch v := p.View(); {
+		case v.Role != replica.Leader && v.Role != replica.Follower:
+		case len(v.Replicas) > 1:
+			replicated += p.Log().EndOffset()
+		case p.Log().EndOffset() > 0:
+			sole++
 		}
 	}
-	return sum
+	if replicated == 0 {
+		return 0
+	}
+	return replicated + sole
 }
 
 // nextGeneration writes the files and returns the pending write to ZooKeeper.

@@ -23,12 +23,18 @@ import (
 // has a header and then the partitions that have kept all acknowledged records. Those are intact if
 // opening the logs has shown no sign of loss in any. Otherwise an interruption leaves them
 // unverified, but invents no loss. The partitions that have kept only their transactions follow
-// keptTransactions, which no topic's name begins with.
+// keptTransactions, which no topic's name begins with. The line keptListings says that the checkpoints
+// list each log that has had a record.
+//
+// The list does not fit on a full disk. If it would have every log, the file is keptAllSparse instead.
 const rejoiningFile = ".barnabas_rejoining"
 
 const (
 	noEvidence          = "*\n"
 	noEvidenceSparse    = "\x00\x00" // the same on a full disk
+	keptAllSparse       = "\x00\x00\x00"
+	keptEverything      = "*"
+	keptListings        = "listings:*"
 	keptUnverified      = "unverified:"
 	keptIntact          = "intact:"
 	keptTransactions    = "transactions:"
@@ -46,7 +52,7 @@ type startupMarker struct {
 
 // vouchesFor reports whether the earlier startups have found no loss of a partition's acknowledged records.
 func (s startupMarker) vouchesFor(partition string) bool {
-	return s.kept == nil || s.kept[partition]
+	return s.kept == nil || s.kept[keptEverything] || s.kept[partition]
 }
 
 // vouchesForTransactions is vouchesFor for a partition's transactional batches and markers.
@@ -71,6 +77,9 @@ func parseStartupMarker(text string, rebooted bool) startupMarker {
 	emptied := rebooted && strings.HasPrefix(noEvidence, text)
 	if text == noEvidence || text == noEvidenceSparse || emptied {
 		return startupMarker{}
+	}
+	if text == keptAllSparse {
+		return startupMarker{kept: map[string]bool{keptEverything: true}}
 	}
 	header, list, _ := strings.Cut(text, "\n")
 	s := startupMarker{intact: header == keptIntact, kept: map[string]bool{}}
@@ -108,9 +117,12 @@ func (m *Member) markStartup(dirs []string) {
 			if m.survey.SyncedTransactions(dir) {
 				kept = append(kept, marker.transactionLines()...)
 			}
-			m.writeEvidence(dir, keptUnverified, kept)
+			if m.survey.ListsAll() && marker.vouchesFor(keptListings) {
+				kept = append(kept, keptListings)
+			}
+			m.writeEvidence(dir, keptUnverified, kept, m.survey.SyncedAll() && marker.vouchesFor(keptEverything))
 		case marker.kept != nil:
-			m.writeEvidence(dir, keptUnverified, slices.Collect(maps.Keys(marker.kept)))
+			m.writeEvidence(dir, keptUnverified, slices.Collect(maps.Keys(marker.kept)), marker.vouchesFor(keptEverything))
 		case !found:
 			m.warnOfMarker(writeNoEvidence(m.o.FS, path))
 		}
@@ -141,11 +153,15 @@ func (m *Member) updateStartupMarkers() {
 	if !m.evidenceWritten && !slices.ContainsFunc(logs, shrunk) {
 		return
 	}
-	header := keptIntact
+	header, all := keptIntact, true
 	var kept []string
+	if m.trustsListings() {
+		kept = append(kept, keptListings)
+	}
 	for _, l := range logs {
 		loss := m.surveyedLoss(l.Partition(), wire.UUID{})
 		if loss.MayBeAcknowledged() {
+			all = false
 			if loss.KeptTransactions {
 				kept = append(kept, keptTransactions+l.Partition().String())
 			}
@@ -157,12 +173,22 @@ func (m *Member) updateStartupMarkers() {
 		}
 	}
 	for _, dir := range m.o.Config.LogDirs() {
-		m.writeEvidence(dir, header, kept)
+		m.writeEvidence(dir, header, kept, all)
 	}
 }
 
-// writeEvidence records that all other logs may have lost acknowledged records.
-func (m *Member) writeEvidence(dir, header string, kept []string) {
+// trustsListings reports whether this startup and the interrupted ones agree with storage.Survey.ListsAll.
+func (m *Member) trustsListings() bool {
+	for _, marker := range m.interrupted {
+		if !marker.vouchesFor(keptListings) {
+			return false
+		}
+	}
+	return m.survey.ListsAll()
+}
+
+// writeEvidence records that all other logs may have lost acknowledged records. all means that there is no other.
+func (m *Member) writeEvidence(dir, header string, kept []string, all bool) {
 	text := fmt.Appendln(nil, header)
 	for _, partition := range kept {
 		text = fmt.Appendln(text, partition)
@@ -170,10 +196,29 @@ func (m *Member) writeEvidence(dir, header string, kept []string) {
 	m.evidenceWritten = true
 	path := filepath.Join(dir, rejoiningFile)
 	err := vfs.WriteFileAtomic(m.o.FS, path, text, 0o644, true)
+	if vfs.NoSpace(err) && all {
+		err = writeKeptAll(m.o.FS, path)
+	}
 	if err != nil {
 		_ = vfs.WriteFile(m.o.FS, path, nil, 0o644) // an empty file may fit on a full disk
 	}
 	m.warnOfMarker(err)
+}
+
+// writeKeptAll durably replaces a file with keptAllSparse, whose length needs no block.
+func writeKeptAll(fsys vfs.FS, path string) error {
+	unfinished := path + ".tmp"
+	f, err := fsys.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(f.Truncate(int64(len(keptAllSparse))), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := fsys.Rename(unfinished, path); err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(path))
 }
 
 // removeStartupMarker removes evidence durably. If it came back after a power loss, logs
@@ -206,6 +251,8 @@ func (m *Member) surveyedLoss(tp wire.TopicPartition, topicID wire.UUID) storage
 			loss = storage.Loss{Reason: startupInterrupted, Reboot: true, Unacknowledged: true}
 		}
 		loss.KeptTransactions = transactionsKept
+	} else if loss.Unacknowledged && !m.trustsListings() {
+		loss = storage.MissingLog
 	}
 	if m.inherited && loss.Reboot && !loss.Certain {
 		loss.Unacknowledged = true // as Kafka would assume

@@ -11,6 +11,7 @@ func TestAStartupMarkerVouchesOnlyForWhatItKnows(t *testing.T) {
 		{name: "no evidence", text: "*\n", vouches: true},
 		{name: "emptied by a power loss", rebooted: true, vouches: true},
 		{name: "no evidence on a full disk", text: "\x00\x00", vouches: true},
+		{name: "all were kept, on a full disk", text: "\x00\x00\x00", vouches: true},
 		{name: "of an earlier release, or evidence on a full disk"},
 		{name: "before the logs were opened", text: "unverified:\norders-0\n", rebooted: true, vouches: true},
 		{name: "after they were", text: "intact:\norders-0\n", vouches: true, intact: true},

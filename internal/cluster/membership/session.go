@@ -27,6 +27,7 @@ import (
 //	volume=FSID/INODE       empty on a block device
 //	fsync.transactions=true log.flush.transactions; releases before 0.6.0 omit it
 //	fsync.all=true          every topic is fsynced; releases before 0.13.0 omit it
+//	listed.in=/a,/b         the log directories, if their checkpoints list each log that has had a record
 //	abandoned=true          only if the broker exited while ZooKeeper was unreachable
 const sessionFile = ".barnabas_session"
 
@@ -41,10 +42,13 @@ type savedSession struct {
 
 	syncsTransactions bool
 	syncsAll          bool
+	listedIn          string
 }
 
 func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
 func (m *Member) sessionPath() string { return filepath.Join(m.sessionDir(), sessionFile) }
+
+func (m *Member) logDirsName() string { return strings.Join(m.o.Config.LogDirs(), ",") }
 
 // readSession returns the session of the previous run. An unreadable file
 // counts as none, which at worst costs a wait for the session to expire.
@@ -70,6 +74,8 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 			s.syncsTransactions = value == "true"
 		case "fsync.all":
 			s.syncsAll = value == "true"
+		case "listed.in":
+			s.listedIn = value
 		case "abandoned":
 			s.abandoned = value == "true"
 		}
@@ -86,6 +92,9 @@ func (m *Member) saveSession() {
 	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\nvolume=%s\nfsync.transactions=%t\nfsync.all=%t\n",
 		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin(), m.volume(),
 		m.o.Config.Bool("log.flush.transactions"), m.logs.SyncsAll())
+	if m.listsLogs {
+		text += "listed.in=" + m.logDirsName() + "\n"
+	}
 	repeated := m.saveAgain != nil
 	m.saveAgain = nil
 	err := vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(text), 0o600, true)

@@ -152,11 +152,16 @@ func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
 // WasRead reports whether Read has found a checkpoint. A file without any bytes is none.
 func (c *OffsetFile) WasRead() bool { return c.wasRead }
 
+// Lists reports whether the file is known to have an entry for tp.
+func (c *OffsetFile) Lists(tp wire.TopicPartition) bool {
+	_, ok := slices.BinarySearchFunc(c.last, Entry{Partition: tp}, compareEntries)
+	return ok
+}
+
 // MayContain reports whether the file has an entry for tp, or could have one after a
 // power loss.
 func (c *OffsetFile) MayContain(tp wire.TopicPartition) bool {
-	_, ok := slices.BinarySearchFunc(c.last, Entry{Partition: tp}, compareEntries)
-	return ok || c.last != nil && !c.synced
+	return c.Lists(tp) || c.last != nil && !c.synced
 }
 
 // holds reports whether the file has exactly these entries in this order, and is

@@ -44,7 +44,12 @@ func (c *OffsetFile) SaveFlags(flags Flags) error {
 		return nil
 	}
 	c.SetFlags(flags)
-	return c.Write(slices.Values(c.last), true)
+	offsets := c.last
+	err := c.Write(slices.Values(offsets), true)
+	if err != nil { // the old file and the new one have these offsets, and the next call must keep them
+		c.last, c.synced = offsets, false
+	}
+	return err
 }
 
 // takeFlags removes the flags from the entries of a file.

@@ -7,7 +7,7 @@
 //	<log dir>/.barnabas_boot_id                         boot id and mount id of the last startup
 //	<log dir>/.barnabas_scrub                           the scrubber's progress
 //	<log dir>/.barnabas_synced_logs                     logs that fsync each record first
-//	<log dir>/.barnabas_redo                            copies of appends that share an fsync
+//	<log dir>/.barnabas_redo_v2                         copies of appends that share an fsync
 //	<log dir>/replication-offset-checkpoint             high watermarks
 //	<log dir>/recovery-point-offset-checkpoint          recovery points
 //	<log dir>/log-start-offset-checkpoint               log start offsets raised by DeleteRecords
@@ -24,7 +24,7 @@
 //	<log dir>/topic-P/barnabas.manifest                 what the directory should contain
 //	<log dir>/topic-P/barnabas-owner.<id>.deleted       the manifest is current
 //	<log dir>/topic-P/barnabas-owner-journal.<id>.deleted  in its place: the manifest's changes
-//	<log dir>/topic-P/barnabas-redo.<id>.deleted        the copies with this id belong to these segments
+//	<log dir>/topic-P/barnabas-redo.<id>                the copies with this id belong to these segments
 //	<log dir>/topic-P/.barnabas_unsynced.<offset>       rolls above this offset did not wait for an fsync
 //	<log dir>/topic-P/.barnabas_compaction              what compaction has removed
 //	<log dir>/topic-P/.barnabas_successor               created while another log directory was offline

@@ -42,8 +42,17 @@ const (
 	MaxSnapshot       = 1 << 30  // of some 23 million producers
 )
 
-// RedoFile has copies of the latest appends to the logs of a log directory; see package redo.
-const RedoFile = ".barnabas_redo"
+// The files of package redo.
+const (
+	// RedoFile has copies of the latest appends to the logs of a log directory.
+	RedoFile = ".barnabas_redo_v2"
+	// RedoFile13 is that of release 0.13.0, which would delete a file of this name that it cannot read.
+	RedoFile13 = ".barnabas_redo"
+	// RedoReplayedFile takes their place from the replay until the checkpoint has lost its flag.
+	RedoReplayedFile = ".barnabas_redo_replayed"
+	// RedoMarkerPrefix begins the name of a marker in a partition directory.
+	RedoMarkerPrefix = "barnabas-redo."
+)
 
 // KRaftDir is the name that an import gives to KRaft's metadata log.
 const KRaftDir = "barnabas.kraft"

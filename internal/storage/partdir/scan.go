@@ -93,6 +93,8 @@ func (s *scan) classify(e fs.DirEntry) {
 	case name == layout.CopyFile: // by now this is either the log or a future log again
 		s.wasCopy = true
 		s.leftovers = append(s.leftovers, name)
+	case strings.HasPrefix(name, layout.RedoMarkerPrefix): // its entries were replayed
+		s.leftovers = append(s.leftovers, name)
 	case strings.HasSuffix(name, layout.DeletedSuffix), strings.HasSuffix(name, layout.TmpSuffix):
 		s.leftovers = append(s.leftovers, name)
 	case strings.HasSuffix(name, layout.CleanedSuffix):

@@ -6,20 +6,21 @@ import (
 )
 
 const (
-	blockSize   = 4096
+	blockSize   = 512
 	headerSize  = 22
 	payloadSize = blockSize - headerSize
 
+	// pageSize is the unit of a write, which bypasses the page cache.
+	pageSize      = 4096
+	blocksPerPage = pageSize / blockSize
+
 	// MinSize is the size of the smallest file.
-	MinSize = 16 * blockSize
-	// maxWriteBlocks bounds the memory of a write, and how long its last entry waits for its first.
-	maxWriteBlocks = 512
+	MinSize = 16 * pageSize
+	// maxWritePages bounds the memory of a write, and how long its last entry waits for its first.
+	maxWritePages = 512
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// longestWrite returns the most blocks of one write in a file.
-func longestWrite(blocks uint64) uint64 { return min(blocks/8, maxWriteBlocks) }
 
 // header describes a block. The zero value stands for an invalid one.
 type header struct {
@@ -55,7 +56,7 @@ func decodeHeader(block []byte, place, blocks uint64) header {
 	}
 	intact := binary.BigEndian.Uint32(block) == crc32.Checksum(block[4:], castagnoli)
 	inPlace := uint64(binary.BigEndian.Uint32(block[4:])) == blocks && h.number%blocks == place
-	if !intact || !inPlace || h.index >= h.count || h.length > payloadSize {
+	if !intact || !inPlace || h.index >= h.count || int(h.length) > len(block)-headerSize {
 		return header{}
 	}
 	return h

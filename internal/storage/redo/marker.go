@@ -13,24 +13,18 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// markerPrefix begins the name of a marker, which is an empty file. Its suffix makes every broker
-// remove it when it loads the log, and so before that changes a segment.
-const markerPrefix = "barnabas-redo."
-
-// MarkerID identifies a marker. Zero means none.
+// MarkerID identifies a marker, which is an empty file. Zero means none.
 type MarkerID uint64
 
 func newMarkerID() MarkerID { return MarkerID(rand.Uint64() | 1) }
 
-func (id MarkerID) name() string {
-	return fmt.Sprintf("%s%016x%s", markerPrefix, uint64(id), layout.DeletedSuffix)
-}
+func (id MarkerID) name() string { return fmt.Sprintf("%s%016x", layout.RedoMarkerPrefix, uint64(id)) }
 
 // ParseMarker returns the id in the name of a marker.
-func ParseMarker(name string) (MarkerID, bool) {
-	digits := strings.TrimSuffix(strings.TrimPrefix(name, markerPrefix), layout.DeletedSuffix)
+func (f Format) ParseMarker(name string) (MarkerID, bool) {
+	digits := strings.TrimSuffix(strings.TrimPrefix(name, layout.RedoMarkerPrefix), f.markerSuffix)
 	id, err := strconv.ParseUint(digits, 16, 64)
-	return MarkerID(id), err == nil && MarkerID(id).name() == name
+	return MarkerID(id), err == nil && MarkerID(id).name()+f.markerSuffix == name
 }
 
 // Marker is the marker that this process has put into a partition directory, or its absence. The log's
@@ -47,7 +41,8 @@ func (m *Marker) Init(dir *partdir.Dir) { m.dir = dir }
 // ID returns the marker's id, or zero.
 func (m *Marker) ID() MarkerID { return m.id }
 
-// Ensure creates a marker unless there is one. The log's next flush makes it durable.
+// Ensure creates a marker unless there is one. The log's next flush makes it durable, and with it
+// the removal of the earlier ones when the log was loaded.
 func (m *Marker) Ensure() error {
 	if m.id != 0 {
 		return nil
@@ -62,30 +57,22 @@ func (m *Marker) Ensure() error {
 	return nil
 }
 
-// Replace durably voids the entries of the present marker (invariant 4). flush makes their bytes durable
-// in the segment, and with them the new marker. So a power loss never leaves the directory without one.
-func (m *Marker) Replace(flush func() error) error {
-	old := m.id
+// Replace durably voids the entries of the present marker, whose bytes must be durable in the segment.
+// It is a rename, so that only a copy on top of another has two markers (invariant 4).
+func (m *Marker) Replace() error {
+	old, id := m.id, newMarkerID()
 	m.id = 0
-	if err := m.Ensure(); err != nil {
-		return err
-	}
-	if err := flush(); err != nil {
-		return err
-	}
-
-	// A full disk, where retention replaces markers, may have no room for a second one.
-	if id := newMarkerID(); m.id == 0 && m.dir.BeforeSync().Rename(old.name(), id.name()) == nil {
+	err := m.dir.BeforeSync().Rename(old.name(), id.name())
+	switch {
+	case err == nil:
 		m.id = id
+	case errors.Is(err, fs.ErrNotExist): // someone has removed it
+		err = m.Ensure()
+	case vfs.NoSpace(err): // retention must go on, since it frees space
+		err = m.dir.BeforeSync().RemoveIfExists(old.name())
 	}
-	if err := m.dir.BeforeSync().RemoveIfExists(old.name()); err != nil {
+	if err != nil {
 		return m.dir.Disk().FailOn(err)
 	}
 	return m.dir.Sync()
-}
-
-// Missing reports whether someone else has removed the marker.
-func (m *Marker) Missing() bool {
-	exists, err := vfs.Exists(m.dir.Disk().FS(), m.dir.Join(m.id.name()))
-	return !exists && err == nil
 }

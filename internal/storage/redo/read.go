@@ -14,16 +14,16 @@ type Condition int8
 // The conditions.
 const (
 	Intact Condition = iota
-	// Torn means an invalid block where the next write would be. A power loss during that write explains
-	// it, and so does damage to a write that was complete.
+	// Torn means that a file of Release13 has an invalid block where the next write would be. A power loss
+	// during that write explains it, and so does damage to a write that was complete.
 	Torn
-	// Damaged means that a write is missing which was complete.
+	// Damaged means that a write may be missing which was complete.
 	Damaged
 )
 
 // Read passes the entries of all complete writes to visit, oldest first. data is valid during the call.
 // The error is that of the file system, or of visit.
-func Read(fsys vfs.FS, path string, visit func(e Entry, data []byte) error) (Condition, error) {
+func (f Format) Read(fsys vfs.FS, path string, visit func(e Entry, data []byte) error) (Condition, error) {
 	file, err := fsys.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {
 		return Damaged, err
@@ -34,7 +34,7 @@ func Read(fsys vfs.FS, path string, visit func(e Entry, data []byte) error) (Con
 		return Damaged, err
 	}
 
-	r := reader{file: file, blocks: uint64(size / blockSize)}
+	r := reader{Format: f, in: file, blocks: uint64(size / int64(f.blockSize))}
 	if err := r.readHeaders(); err != nil {
 		return Damaged, err
 	}
@@ -43,13 +43,14 @@ func Read(fsys vfs.FS, path string, visit func(e Entry, data []byte) error) (Con
 		r.condition = Damaged
 	}
 	r.judgeBeyond(end)
-	err = r.visitWrites(max(end+longestWrite(r.blocks), r.blocks)-r.blocks, end, visit)
+	err = r.visitWrites(max(end+f.longestWrite(r.blocks), r.blocks)-r.blocks, end, visit)
 	return r.condition, err
 }
 
 // reader is the state of one call of Read.
 type reader struct {
-	file      vfs.File
+	Format
+	in        vfs.File
 	blocks    uint64
 	headers   []header // by place
 	condition Condition
@@ -58,18 +59,25 @@ type reader struct {
 
 func (r *reader) readHeaders() error {
 	r.headers = make([]header, r.blocks)
-	r.buffer = make([]byte, longestWrite(r.blocks)*blockSize)
+	r.buffer = make([]byte, int(r.longestWrite(r.blocks))*r.blockSize)
 	for place := uint64(0); place < r.blocks; {
-		chunk := r.buffer[:min(uint64(len(r.buffer)), (r.blocks-place)*blockSize)]
-		if _, err := r.file.ReadAt(chunk, int64(place)*blockSize); err != nil {
+		chunk, err := r.readBlocks(place, r.longestWrite(r.blocks))
+		if err != nil {
 			return err
 		}
-		for block := range slices.Chunk(chunk, blockSize) {
+		for block := range slices.Chunk(chunk, r.blockSize) {
 			r.headers[place] = decodeHeader(block, place, r.blocks)
 			place++
 		}
 	}
 	return nil
+}
+
+// readBlocks returns so many blocks from a place on, or fewer where the file ends.
+func (r *reader) readBlocks(place, count uint64) ([]byte, error) {
+	chunk := r.buffer[:min(int(min(count, r.blocks-place))*r.blockSize, len(r.buffer))]
+	_, err := r.in.ReadAt(chunk, int64(place)*int64(r.blockSize))
+	return chunk, err
 }
 
 // header returns that of the block with a number, or an invalid one if its place has another.
@@ -86,7 +94,8 @@ func (r *reader) beginsCompleteWrite(first header) bool {
 		return false
 	}
 	for i := range uint64(first.count) {
-		if !r.header(first.number + i).valid() {
+		// An erasure that a power loss has interrupted leaves empty blocks among those of a write.
+		if h := r.header(first.number + i); !h.valid() || h.first() != first.number {
 			return false
 		}
 	}
@@ -110,9 +119,14 @@ func (r *reader) judgeBeyond(end uint64) {
 			r.condition = Damaged
 		}
 	}
-	for i := range longestWrite(r.blocks) {
+
+	invalid := Damaged
+	if r.Format == Release13 {
+		invalid = Torn
+	}
+	for i := range r.longestWrite(r.blocks) {
 		if !r.headers[(end+i)%r.blocks].valid() {
-			r.condition = max(r.condition, Torn)
+			r.condition = max(r.condition, invalid)
 		}
 	}
 }
@@ -130,13 +144,15 @@ func (r *reader) visitWrites(from, end uint64, visit func(Entry, []byte) error) 
 		}
 
 		entries = entries[:0]
-		for i := range uint64(h.count) {
-			place := (number + i) % r.blocks
-			payload := r.buffer[:r.headers[place].length]
-			if _, err := r.file.ReadAt(payload, int64(place)*blockSize+headerSize); err != nil {
+		for next, after := number, number+uint64(h.count); next < after; {
+			chunk, err := r.readBlocks(next%r.blocks, after-next)
+			if err != nil {
 				return err
 			}
-			entries = append(entries, payload...)
+			for block := range slices.Chunk(chunk, r.blockSize) {
+				entries = append(entries, block[headerSize:][:r.header(next).length]...)
+				next++
+			}
 		}
 		if err := r.visitEntries(entries, visit); err != nil {
 			return err

@@ -16,6 +16,7 @@ type Ring struct {
 	blocks   uint64
 	end      uint64        // the number of the next block
 	released atomic.Uint64 // the entries in earlier blocks are not needed
+	erased   uint64        // earlier blocks have no entries
 	buffer   []byte
 }
 
@@ -27,15 +28,17 @@ func Create(fsys vfs.FS, path string, size int64, stop <-chan struct{}) (*Ring, 
 	if err != nil {
 		return nil, err
 	}
-	r := &Ring{file: file, blocks: uint64(size / blockSize)}
-	r.buffer = vfs.AlignedBuffer(int(longestWrite(r.blocks)) * blockSize)
+	r := &Ring{file: file, blocks: uint64(size/pageSize) * blocksPerPage}
+	r.buffer = vfs.AlignedBuffer(int(r.longestWrite()) * blockSize)
 
 	for r.end < r.blocks && err == nil {
 		select {
 		case <-stop:
 			err = ErrStopped
 		default:
-			err = r.write(nil, min(longestWrite(r.blocks), r.blocks-r.end))
+			count := min(r.longestWrite(), r.blocks-r.end)
+			err = r.writeEmpty(r.end, count)
+			r.end += count
 		}
 	}
 	if err == nil {
@@ -45,6 +48,7 @@ func Create(fsys vfs.FS, path string, size int64, stop <-chan struct{}) (*Ring, 
 		return nil, errors.Join(err, file.Close())
 	}
 	r.released.Store(r.end)
+	r.erased = r.end
 	return r, nil
 }
 
@@ -54,28 +58,17 @@ func (r *Ring) Close() error { return r.file.Close() }
 // Room returns how many bytes of entries the next write can take (invariant 3).
 func (r *Ring) Room() int {
 	needed := r.end - r.released.Load()
-	return int(min(r.usable()-needed, longestWrite(r.blocks))) * payloadSize
+	return int(min(r.usable()-needed, r.longestWrite())) * payloadSize
 }
 
-func (r *Ring) usable() uint64 { return r.blocks - longestWrite(r.blocks) }
+func (r *Ring) longestWrite() uint64 { return Current.longestWrite(r.blocks) }
+
+func (r *Ring) usable() uint64 { return r.blocks - r.longestWrite() }
 
 // Write makes entries durable that fit into Room. After an error, no write may follow.
 func (r *Ring) Write(entries []byte) error {
-	if err := r.write(entries, uint64((len(entries)+payloadSize-1)/payloadSize)); err != nil {
-		return err
-	}
-	return r.file.Sync()
-}
-
-// WriteEmpty is Write for as many blocks without entries as there is room for.
-func (r *Ring) WriteEmpty() error {
-	if err := r.write(nil, uint64(r.Room()/payloadSize)); err != nil {
-		return err
-	}
-	return r.file.Sync()
-}
-
-func (r *Ring) write(entries []byte, count uint64) error {
+	const payloadPerPage = blocksPerPage * payloadSize
+	count := uint64((len(entries)+payloadPerPage-1)/payloadPerPage) * blocksPerPage
 	for i := range count {
 		payload := entries[:min(len(entries), payloadSize)]
 		entries = entries[len(payload):]
@@ -83,25 +76,61 @@ func (r *Ring) write(entries []byte, count uint64) error {
 		h.encode(r.buffer[i*blockSize:][:blockSize], payload, r.blocks)
 	}
 
-	for rest, place := r.buffer[:count*blockSize], r.end%r.blocks; len(rest) > 0; place = 0 {
+	if err := r.writeBuffer(r.end, count); err != nil {
+		return err
+	}
+	r.end += count
+	return r.file.Sync()
+}
+
+// Erase empties some of the oldest writes, none of which ends after a released position. It overwrites them
+// where they are, and so costs no more than they did. After an error, no write may follow.
+func (r *Ring) Erase(before Position) error {
+	from := uint64(r.Oldest())
+	to := min(uint64(before), r.released.Load(), from+r.longestWrite())
+	if to <= from {
+		return errors.New("the entries to erase are still needed")
+	}
+	if err := r.writeEmpty(from, to-from); err != nil {
+		return err
+	}
+	r.erased = to
+	return r.file.Sync()
+}
+
+// writeEmpty makes each of some blocks a complete write without entries.
+func (r *Ring) writeEmpty(first, count uint64) error {
+	for i := range count {
+		header{number: first + i, count: 1}.encode(r.buffer[i*blockSize:][:blockSize], nil, r.blocks)
+	}
+	return r.writeBuffer(first, count)
+}
+
+// writeBuffer puts the first blocks of the buffer at the places of their numbers.
+func (r *Ring) writeBuffer(first, count uint64) error {
+	for rest, place := r.buffer[:count*blockSize], first%r.blocks; len(rest) > 0; place = 0 {
 		n := min(len(rest), int(r.blocks-place)*blockSize)
 		if _, err := r.file.WriteAt(rest[:n], int64(place)*blockSize); err != nil {
 			return err
 		}
 		rest = rest[n:]
 	}
-	r.end += count
 	return nil
 }
 
-// Position identifies the end of a write.
+// Position identifies the end of a write, and the beginning of the next. None is zero.
 type Position uint64
 
 // End returns the position after the latest write.
 func (r *Ring) End() Position { return Position(r.end) }
 
-// Overwritten returns the end at which nothing is left of the writes before a position.
-func (r *Ring) Overwritten(before Position) Position { return before + Position(r.blocks) }
+// Oldest returns the position before which nothing is left of the entries.
+func (r *Ring) Oldest() Position { return Position(max(r.erased, r.end-r.blocks)) }
+
+// MayHave reports whether anything may be left of the write that begins at a position.
+func (r *Ring) MayHave(write Position) bool {
+	return uint64(write) >= r.erased && uint64(write)+r.longestWrite() > r.end-r.blocks
+}
 
 // HalfFilled reports whether the writes since a position have taken half of the file.
 func (r *Ring) HalfFilled(since Position) bool { return r.end-uint64(since) >= r.usable()/2 }

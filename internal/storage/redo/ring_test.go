@@ -60,7 +60,7 @@ func (r *numbered) write(t testing.TB) {
 func (r *numbered) missing(t testing.TB, fsys vfs.FS) (c Condition, missing []int64) {
 	t.Helper()
 	var found []int64
-	c, err := Read(fsys, testPath, func(e Entry, data []byte) error {
+	c, err := Current.Read(fsys, testPath, func(e Entry, data []byte) error {
 		want := Entry{wire.TopicPartition{Topic: "t", Partition: 3}, wire.UUID{1}, 7, 9, e.Position}
 		if e != want || !bytes.Equal(data, bytesOf(e.Position, len(data))) {
 			return errors.New("an entry has changed")
@@ -80,25 +80,37 @@ func (r *numbered) missing(t testing.TB, fsys vfs.FS) (c Condition, missing []in
 	return c, missing
 }
 
-func TestAPowerLossDuringAWriteKeepsAllEarlierOnes(t *testing.T) {
+func TestAPowerLossDuringAWriteOrErasureIsNoDamage(t *testing.T) {
 	rng, mem := rand.New(rand.NewPCG(testseed.New(t), 1)), vfs.NewMem()
 	var ring *numbered
-	seen := map[Condition]int{}
+	incomplete := 0
 	ring = newNumbered(t, vfs.NewFaulty(mem, func(op vfs.Op, _ string, _ int) error {
 		if ring == nil || op != vfs.OpSync {
 			return nil
 		}
-		c, missing := ring.missing(t, mem.CrashClone(vfs.LoseSome, rng))
-		if seen[c]++; len(missing) > 0 {
-			t.Fatalf("write %d: entries %v are missing", ring.next, missing)
+		crashed := mem.CrashClone(vfs.LoseSome, rng)
+		if c, missing := ring.missing(t, crashed); c != Intact || len(missing) > 0 {
+			t.Fatalf("write %d: condition = %d, and entries %v are missing; want Intact and none", ring.next, c, missing)
+		}
+		found, _ := vfs.ReadFile(crashed, testPath, testSize)
+		if written, _ := vfs.ReadFile(mem, testPath, testSize); !bytes.Equal(found, written) {
+			incomplete++
 		}
 		return nil
 	}), rng)
 	for range 300 {
 		ring.write(t)
+		if rng.IntN(10) > 0 {
+			continue
+		}
+		ring.Release(ring.End())
+		ring.released = ring.next
+		for ring.Oldest() < ring.End() {
+			must(t, ring.Erase(ring.End()))
+		}
 	}
-	if seen[Damaged] > 0 || seen[Torn] == 0 || seen[Intact] == 0 {
-		t.Errorf("%d files were intact, %d torn and %d damaged; want some, some and none", seen[Intact], seen[Torn], seen[Damaged])
+	if incomplete == 0 {
+		t.Error("no write was incomplete")
 	}
 }
 
@@ -107,7 +119,8 @@ func TestDamageToANeededEntryIsNeverOverlooked(t *testing.T) {
 	ring := newNumbered(t, mem, rng)
 	for range 20 {
 		ring.write(t)
-		for place := range int64(testSize / blockSize) {
+		for page := range int64(testSize / pageSize) {
+			place := page*blocksPerPage + rng.Int64N(blocksPerPage)
 			damaged := mem.Backup()
 			file, err := damaged.OpenFile(testPath, os.O_RDWR, 0)
 			must(t, err)
@@ -118,8 +131,7 @@ func TestDamageToANeededEntryIsNeverOverlooked(t *testing.T) {
 			must(t, err)
 
 			c, missing := ring.missing(t, damaged)
-			onlyTheNewest := len(missing) == 0 || slices.Equal(missing, []int64{ring.next - 1})
-			if c == Intact || c == Torn && !onlyTheNewest || len(missing) > 1 {
+			if c != Damaged || len(missing) > 1 {
 				t.Fatalf("block %d after %d writes: condition %d, with %v missing", place, ring.next, c, missing)
 			}
 		}

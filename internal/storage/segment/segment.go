@@ -42,6 +42,8 @@ type Segment struct {
 	Active   atomic.Bool // appends go here; its indexes are not rebuilt by readers
 	Reserved atomic.Bool // disk space may be reserved beyond its end
 
+	InRedo uint64 // the redo.Position of the latest write with some of its bytes, or 0; guarded by Log.mu
+
 	Dirty   atomic.Bool // the .log file has bytes that were not synced
 	Gap     atomic.Bool // the gap before it was logged
 	rebuilt atomic.Bool // the index was rebuilt once; not again for long scans

@@ -47,7 +47,7 @@ func (k *checker) pendingIn(dir string) pendingWrites {
 		pending := k.redoOf(filepath.Join(path, "..")).pending
 		for _, id := range markers {
 			if pending[id] != nil {
-				k.bad(dir, "some of its records are only in %s until the broker starts%s", layout.RedoFile, k.repair.says("; the copy has them"))
+				k.bad(dir, "some of its records are only in the redo file until the broker starts%s", k.repair.says("; the copy has them"))
 				return pending[id]
 			}
 		}
@@ -66,7 +66,7 @@ func (k *checker) redoOf(logDir string) checkedRedo {
 	}
 
 	checked := checkedRedo{logDir: info, pending: map[redo.MarkerID]pendingWrites{}}
-	doubt, err := storage.PreviewReplay(vfs.OS, logDir, func(e redo.Entry, data []byte) error {
+	result, err := storage.PreviewReplay(vfs.OS, logDir, func(e redo.Entry, data []byte) error {
 		name := layout.OffsetName(e.Base, layout.LogSuffix)
 		if !hasBytes(filepath.Join(logDir, e.Partition.String(), name), e.Position, data) {
 			checked.add(e.Marker, name, pendingWrite{e.Position, data})
@@ -76,12 +76,24 @@ func (k *checker) redoOf(logDir string) checkedRedo {
 	switch {
 	case err != nil:
 		k.unreadable(filepath.Join(logDir, layout.RedoFile), err)
-	case doubt != "":
+	case result.Doubt != "":
 		k.unread = true
-		k.bad(logDir, "%s; after a power loss, the segments may lack acknowledged records", doubt)
+		k.bad(logDir, "%s; after a power loss, the segments may lack acknowledged records", result.Doubt)
 	}
 
-	checked.lost = err != nil || doubt != ""
+	// A partition without a directory may have been deleted or moved, which only the broker can tell.
+	for _, u := range result.Unreplayed {
+		const format = "%s; the broker's next start sets offsets %d-%d aside%s%s"
+		omitted := k.repair.says("; the copy lacks them")
+		if u.LogDir == "" {
+			k.note(logDir, format, u.Reason, u.First, u.Last, ", unless the partition was deleted or moved", omitted)
+			continue
+		}
+		k.unread = true
+		k.bad(logDir, format, u.Reason, u.First, u.Last, "", omitted)
+	}
+
+	checked.lost = err != nil || result.Doubt != ""
 	k.redoFiles = append(k.redoFiles, checked)
 	return checked
 }
@@ -154,8 +166,10 @@ func readHighWatermarks(logDir string) *checkpoint.OffsetFile {
 func markersIn(dir string) (markers []redo.MarkerID) {
 	entries, _ := os.ReadDir(dir) // the other checks report errors
 	for _, e := range entries {
-		if id, ok := redo.ParseMarker(e.Name()); ok {
-			markers = append(markers, id)
+		for _, format := range []redo.Format{redo.Current, redo.Release13} {
+			if id, ok := format.ParseMarker(e.Name()); ok {
+				markers = append(markers, id)
+			}
 		}
 	}
 	return markers

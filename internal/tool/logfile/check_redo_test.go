@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/storage/layout"
@@ -15,7 +16,7 @@ import (
 	"barnabas/internal/tool/cli"
 )
 
-const markerFile = "barnabas-redo.0000000000000001.deleted"
+const markerFile = "barnabas-redo.0000000000000001"
 
 // writeRedoFile gives a log directory a redo file with the parts of mixed-0's first segment between the positions.
 func writeRedoFile(t *testing.T, dir string, marker redo.MarkerID, segment []byte, positions ...int) {
@@ -45,7 +46,12 @@ func TestACopyHasTheRecordsOfTheRedoFile(t *testing.T) {
 	}
 	_, _, all := checked(t, "d", func(string) {})
 	end := len(segment)
-	holed := slices.Concat(segment[:200], make([]byte, 300), segment[500:])
+	var starts []int // of the batches
+	for batches := record.Split(segment); batches.Next(); {
+		starts = append(starts, batches.Position())
+	}
+	first := starts[1]
+	holed := slices.Concat(segment[:first+30], make([]byte, 300), segment[first+330:])
 
 	for name, c := range map[string]struct {
 		marker            redo.MarkerID
@@ -53,7 +59,7 @@ func TestACopyHasTheRecordsOfTheRedoFile(t *testing.T) {
 		problems, isWhole bool
 	}{
 		"the segment has the bytes":     {marker, segment, false, true},
-		"the segment ends early":        {marker, segment[:150], true, true},
+		"the segment ends early":        {marker, segment[:first+50], true, true},
 		"the segment has a hole":        {marker, holed, true, true},
 		"the entries no longer count":   {replacedMarker, segment, false, true},
 		"the entries follow lost bytes": {marker, segment[:50], true, false},
@@ -63,7 +69,7 @@ func TestACopyHasTheRecordsOfTheRedoFile(t *testing.T) {
 				write(t, nil, dir, "mixed-0", markerFile)
 				write(t, c.found, dir, "mixed-0", zero+".log")
 				write(t, []byte("0\n1\n#redo 0 0\n"), dir, layout.HighWatermarkFile)
-				writeRedoFile(t, dir, c.marker, segment, 100, 130, 333, 700, end)
+				writeRedoFile(t, dir, c.marker, segment, first, starts[2], starts[3], end)
 			})
 
 			saysWhole := strings.Contains(out, "has every whole batch")
@@ -124,19 +130,17 @@ func TestACopyIsIncompleteIfTheRedoFileIsNeededAndLost(t *testing.T) {
 	}
 }
 
-func TestAMarkerStandsInForADamagedFlag(t *testing.T) {
-	const marker = "mixed-0/" + markerFile
+func TestADamagedFlagStillNeedsItsFile(t *testing.T) {
+	const damaged = "0\n2\n#fsync-all 0 0\n#rgdo 0 0\n"
 	for name, c := range map[string]struct {
 		checkpoint string
 		files      []string
 		incomplete bool
 	}{
-		"a zeroed checkpoint":             {"\x00\x00\x00\x00", []string{marker, layout.BootFile}, true},
-		"a corrupt flag":                  {"0\n1\n#rgdo 0 0\n", []string{marker, layout.BootFile}, true},
-		"no marker":                       {"0\n1\n#rgdo 0 0\n", []string{layout.BootFile}, false},
-		"a partition that was copied out": {"", []string{marker}, false},
-		"a clean shutdown":                {"0\n1\n#rgdo 0 0\n", []string{marker, layout.BootFile, layout.CleanFile}, false},
-		"another program's run":           {"0\n0\n", []string{marker, layout.BootFile}, false},
+		"a corrupt flag":        {damaged, nil, true},
+		"a clean shutdown":      {damaged, []string{layout.CleanFile}, false},
+		"a replay on full disk": {"0\n1\n#redo 0 0\n", []string{layout.RedoReplayedFile}, false},
+		"another program's run": {"0\n0\n", nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, _, _ := checked(t, "d", func(dir string) {
@@ -178,7 +182,7 @@ func TestTheRedoFileIsFoundThroughASymbolicLink(t *testing.T) {
 
 			var out strings.Builder
 			err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &out, Err: &out}, []string{"--log-dirs", link})
-			if err != cli.ErrReported || strings.Count(out.String(), "only in "+layout.RedoFile) != 1 {
+			if err != cli.ErrReported || strings.Count(out.String(), "only in the redo file") != 1 {
 				t.Errorf("error = %v, want one report of the redo file:\n%s", err, out.String())
 			}
 		})

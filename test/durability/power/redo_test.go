@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/redo"
+	"barnabas/internal/sys/vfs"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
@@ -30,6 +33,11 @@ type evenWriter struct {
 	t       *testing.T
 	c       *fixture.Cluster
 	written []string
+}
+
+// dirOf returns the directory of a partition on a node.
+func dirOf(n *fixture.Node, partition int) string {
+	return filepath.Join(n.Dir, fmt.Sprint(redoTopic, "-", partition))
 }
 
 func startEvenWriter(t *testing.T, nodes int) *evenWriter {
@@ -82,23 +90,93 @@ func TestThreeNodesReplayTheirRedoFilesAfterAPowerLoss(t *testing.T) {
 	}
 }
 
-func TestThePreviousReleaseReportsALossUnlessThisOneHasReplayedTheRedoFile(t *testing.T) {
-	_, previous := real.ReleaseAt(t, real.PreviousRelease)
+func TestTheRedoFileOfRelease013IsReplayedWhole(t *testing.T) {
+	_, release13 := real.ReleaseAt(t, real.Release0_13)
+	w := startEvenWriter(t, 1)
+	node := w.c.Node(1)
+	w.writeThroughRedo()
+	w.c.Roll(release13)
+	w.verifyWhole()
+
+	w.writeThroughRedo()
+	w.c.LosePower(node)
+	node.Binary = ""
+	w.c.Start(node)
+	w.verifyWhole()
+	fixture.Contains(t, node.Output(), "replayed the redo file")
+	fixture.Lacks(t, w.c.Run("status"), "late-replica-records")
+}
+
+func TestRelease013ReportsALossAndLeavesTheRecordsOfTheRedoFile(t *testing.T) {
+	_, release13 := real.ReleaseAt(t, real.Release0_13)
 	w := startEvenWriter(t, 1)
 	node := w.c.Node(1)
 	w.writeThroughRedo()
 	w.c.LosePower(node)
-	w.c.Start(node)
-	w.verifyWhole()
-
-	w.writeThroughRedo()
-	w.c.Roll(previous)
-	w.verifyWhole()
-
-	w.c.Roll("")
-	w.writeThroughRedo()
-	w.c.LosePower(node)
-	node.Binary = previous
+	node.Binary = release13
 	w.c.Start(node)
 	w.c.Await("status", "may have lost acknowledged records")
+
+	w.c.Roll("")
+	w.restoreSetAside(0)
+}
+
+func TestFreeingSpaceAndMovingADirectoryAfterAPowerLossLoseNothing(t *testing.T) {
+	w := startEvenWriter(t, 1)
+	node := w.c.Node(1)
+	w.writeThroughRedo()
+
+	// A deleted topic has entries too, and must not be set aside.
+	w.c.CreateTopic("deleted", 1)
+	producer := w.c.Client()
+	for range 3 {
+		w.c.SendRecords(producer, &kgo.Record{Topic: "deleted", Value: []byte("v")})
+	}
+	producer.Close()
+	w.c.Run("topics --delete --topic deleted")
+	w.writeThroughRedo()
+
+	w.c.LosePower(node)
+	real.Run(t, time.Minute, exec.Command("find", node.Dir, "-name", "*.deleted", "-delete"))
+	away := filepath.Join(node.Disk.Path, "away")
+	fixture.Check(t, os.Rename(dirOf(node, 0), away))
+	w.c.Start(node)
+	for p := int32(1); p < redoPartitions; p++ {
+		fixture.Equal(t, w.c.Read(redoTopic, p), w.written...)
+	}
+	if files, _ := filepath.Glob(filepath.Join(node.Dir, "set-aside.*")); len(files) != 1 {
+		t.Errorf("set-aside files = %q, want one of the missing partition", files)
+	}
+
+	node.Stop()
+	fixture.Check(t, os.RemoveAll(dirOf(node, 0)))
+	fixture.Check(t, os.Rename(away, dirOf(node, 0)))
+	w.c.Start(node)
+	w.restoreSetAside(0)
+}
+
+// restoreSetAside takes the steps of docs/recover/set-aside.md for a partition, which must then be whole.
+func (w *evenWriter) restoreSetAside(partition int32) {
+	w.t.Helper()
+	files, _ := filepath.Glob(filepath.Join(w.c.Node(1).Dir, fmt.Sprintf("set-aside.%s-%d.*.held.records", redoTopic, partition)))
+	if len(files) != 1 {
+		w.t.Fatalf("set-aside files of partition %d = %q, want one", partition, files)
+	}
+	w.c.Await("status", "late-replica-records", files[0], "restore-records")
+
+	end := len(w.c.Read(redoTopic, partition))
+	w.c.Run(fmt.Sprintf("restore-records --topic %s --from-offset %d --files %s", redoTopic, end, files[0]))
+	fixture.Equal(w.t, w.c.Read(redoTopic, partition), w.written...)
+}
+
+func TestALogDirectoryInMemoryGetsNoRedoFile(t *testing.T) {
+	for dir, want := range map[string]bool{"/dev/shm": true, fixture.NewDisk(t, 16).Path: false} {
+		logs, err := os.MkdirTemp(dir, "logs")
+		fixture.Check(t, err)
+		t.Cleanup(func() { _ = os.RemoveAll(logs) })
+		fixture.Check(t, os.WriteFile(filepath.Join(logs, layout.MetaFile), nil, 0o644))
+		if got := redo.InMemory(vfs.OS, logs); got != want {
+			t.Errorf("InMemory(%s) = %t, want %t", logs, got, want)
+		}
+	}
 }
