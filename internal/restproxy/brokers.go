@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/sys/semaphore"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -48,30 +49,47 @@ type brokers struct {
 }
 
 func (b brokers) describe(ctx context.Context, topic string, fresh bool) (kmsg.MetadataResponseTopic, error) {
-	if b.wanted.Err() != nil {
-		return kmsg.MetadataResponseTopic{}, errAbandoned
+	return askAny(ctx, b.wanted, func(ctx context.Context) (kmsg.MetadataResponseTopic, error) { return b.lookUp(ctx, topic, fresh) })
+}
+
+func (b brokers) newProducerID(ctx context.Context) (int64, error) {
+	return askAny(ctx, b.wanted, func(ctx context.Context) (int64, error) {
+		response, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, b.client)
+		if err != nil {
+			return 0, err
+		}
+		return response.ProducerID, kerr.ErrorForCode(response.ErrorCode)
+	})
+}
+
+// askAny returns the first result of a request that any broker serves, and sends it to another every hedgeAfter.
+func askAny[T any](ctx, wanted context.Context, ask func(context.Context) (T, error)) (none T, err error) {
+	if wanted.Err() != nil {
+		return none, errAbandoned
 	}
 
 	type result struct {
-		topic kmsg.MetadataResponseTopic
+		value T
 		err   error
 	}
 	first := make(chan result, 1)
 	for {
 		// A lookup that is no longer needed goes on. Canceling it would close the connection under those of other requests.
 		go func() {
-			described, err := b.lookUp(context.WithoutCancel(ctx), topic, fresh)
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), metadataTimeout)
+			defer cancel()
+			value, err := ask(ctx)
 			select {
-			case first <- result{described, err}:
+			case first <- result{value, err}:
 			default:
 			}
 		}()
 
 		select {
 		case r := <-first:
-			return r.topic, r.err
+			return r.value, r.err
 		case <-ctx.Done():
-			return kmsg.MetadataResponseTopic{}, ctx.Err()
+			return none, ctx.Err()
 		case <-time.After(hedgeAfter):
 		}
 	}
@@ -79,9 +97,6 @@ func (b brokers) describe(ctx context.Context, topic string, fresh bool) (kmsg.M
 
 // lookUp asks one broker. Successive calls go to different ones.
 func (b brokers) lookUp(ctx context.Context, topic string, fresh bool) (kmsg.MetadataResponseTopic, error) {
-	ctx, cancel := context.WithTimeout(ctx, metadataTimeout)
-	defer cancel()
-
 	request := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, AllowAutoTopicCreation: false}
 	var response *kmsg.MetadataResponse
 	var err error

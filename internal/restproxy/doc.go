@@ -18,12 +18,14 @@
 //  7. When others lack room, old requests keep only a quarter of the connections and of the memory
 //     budget, besides those whose batches are on their way. Only a stream that has old requests is
 //     rejected for that. See backlog.
+//  8. The proxy's own retries store no record twice. A request has a producer id to itself, a batch is
+//     sent again unchanged, and other records never get a sequence that a leader may have. See lease.go.
 //
 // # State
 //
-// The verified logins, the allowances, the backlog and the memory budget each have a lock of their
-// own, and all are leaves. A request's goroutine owns its records, and waits for the goroutines
-// that send them. After a second, another watches whether the request should give way, and
-// ends with it. Each slow Produce request has one that watches for a new leader. A lookup of metadata
+// The verified logins, the allowances, the backlog, the idle producer ids and the memory budget each have a
+// lock of their own, and all are leaves. A request's goroutine owns its records and its producer id, and waits
+// for the goroutines that send them. After a second, another watches whether the request should give way, and
+// ends with it. Each slow Produce request has one that watches for a new leader. A lookup of metadata or an id
 // can outlive its request by metadataTimeout. [Server.Close] ends the requests and closes the clients.
 package restproxy

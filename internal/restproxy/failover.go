@@ -42,7 +42,7 @@ func (d *delivery) produceWhileLeader(ctx context.Context, leader int32, request
 }
 
 // isReplaced reports whether another broker leads a partition, and the former leader has left its ISR. One
-// that is still in sync will respond, and sending the batch again could store it twice.
+// that is still in sync will respond, and without a producer id, sending the batch again could store it twice.
 func isReplaced(leader, partition int32, topic kmsg.MetadataResponseTopic) bool {
 	return slices.ContainsFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
 		return p.Partition == partition && p.Leader >= 0 && p.Leader != leader && !slices.Contains(p.ISR, leader)

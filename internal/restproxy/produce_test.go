@@ -30,8 +30,47 @@ type fakeCluster struct {
 	fault         func() (err error, stored bool)
 	metadataFault func() *kerr.Error
 
-	mu   sync.Mutex
-	logs map[int32][]int
+	// producerIDFault returns the error of the next request for a producer id, or nil.
+	producerIDFault func() error
+
+	mu          sync.Mutex
+	logs        map[int32][]int
+	producerIDs int64
+	lastBatches map[producerPartition]kmsg.RecordBatch
+}
+
+type producerPartition struct {
+	id        int64
+	partition int32
+}
+
+func (c *fakeCluster) newProducerID(context.Context) (int64, error) {
+	if c.producerIDFault != nil {
+		if err := c.producerIDFault(); err != nil {
+			return 0, err
+		}
+	}
+	c.producerIDs++
+	return c.producerIDs, nil
+}
+
+// checkSequence goes by the producer fields alone, as Kafka does. It returns the stored batch that one repeats.
+func (c *fakeCluster) checkSequence(partition int32, b kmsg.RecordBatch) (repeated *kmsg.RecordBatch, err error) {
+	last, known := c.lastBatches[producerPartition{b.ProducerID, partition}]
+	switch {
+	case !known || b.ProducerID < 0:
+	case b.ProducerEpoch < last.ProducerEpoch:
+		return nil, kerr.InvalidProducerEpoch
+	case b.ProducerEpoch > last.ProducerEpoch:
+		if b.FirstSequence != 0 {
+			return nil, kerr.OutOfOrderSequenceNumber
+		}
+	case b.FirstSequence == last.FirstSequence && b.NumRecords == last.NumRecords:
+		return &last, nil
+	case b.FirstSequence != last.FirstSequence+last.NumRecords:
+		return nil, kerr.OutOfOrderSequenceNumber
+	}
+	return nil, nil
 }
 
 func (c *fakeCluster) describe(ctx context.Context, _ string, _ bool) (topic kmsg.MetadataResponseTopic, err error) {
@@ -90,15 +129,24 @@ func (c *fakeCluster) append(partition int32, set []byte) (result kmsg.ProduceRe
 		return result, kerr.InvalidRecord
 	}
 
+	repeated, err := c.checkSequence(partition, batch)
+	if err != nil {
+		return result, err
+	}
 	err, stored := c.fault()
-	if err == nil || stored {
+	if repeated != nil {
+		result.BaseOffset = repeated.FirstOffset
+	} else if err == nil || stored {
+		batch.FirstOffset = result.BaseOffset
+		c.lastBatches[producerPartition{batch.ProducerID, partition}] = batch
 		c.logs[partition] = append(c.logs[partition], positions...)
 	}
 	return result, err
 }
 
 func newFakeCluster(fault func() (error, bool)) *fakeCluster {
-	return &fakeCluster{partitions: 3, maxBatchBytes: 2000, fault: fault, logs: map[int32][]int{}}
+	return &fakeCluster{partitions: 3, maxBatchBytes: 2000, fault: fault, logs: map[int32][]int{},
+		lastBatches: map[producerPartition]kmsg.RecordBatch{}}
 }
 
 func numbered(position, size int) entry {
@@ -135,7 +183,7 @@ func checkRandomDelivery(t *testing.T, rng *rand.Rand) {
 			entries[i].key, wantStatus[i] = nil, 422
 		}
 	}
-	if err := deliver(t.Context(), c, "t", entries); err != nil {
+	if err := deliver(t.Context(), c, new(producers), "t", entries); err != nil {
 		t.Fatalf("deliver: %v", err)
 	}
 
@@ -159,14 +207,8 @@ func checkRandomDelivery(t *testing.T, rng *rand.Rand) {
 	}
 
 	for partition, log := range c.logs {
-		var firstCopies []int
-		for _, position := range log {
-			if !slices.Contains(firstCopies, position) {
-				firstCopies = append(firstCopies, position)
-			}
-		}
-		if !slices.IsSorted(firstCopies) || faultRate == 0 && len(firstCopies) != len(log) {
-			t.Fatalf("partition %d holds %v, want the request's order, and repeats only after faults", partition, log)
+		if !slices.IsSorted(log) || len(slices.Compact(slices.Clone(log))) != len(log) {
+			t.Fatalf("partition %d holds %v, want the request's order, and no repeats", partition, log)
 		}
 	}
 }
@@ -187,7 +229,7 @@ func TestEachErrorHasItsStatusAndDelay(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			entries, began := []entry{numbered(0, 1)}, time.Now()
-			err := deliver(t.Context(), newFakeCluster(func() (error, bool) { return c.err, false }), "t", entries)
+			err := deliver(t.Context(), newFakeCluster(func() (error, bool) { return c.err, false }), new(producers), "t", entries)
 			f := summarize(entries)
 			if err != nil || f == nil || f.status() != c.status || time.Since(began) != c.delay {
 				t.Errorf("%v gave %+v (%v) after %v, want %d after %v", c.err, f, err, time.Since(began), c.status, c.delay)
@@ -207,7 +249,7 @@ func TestATopicIsMissingOnlyIfSeveralResponsesAgree(t *testing.T) {
 				return nil
 			}
 
-			err := deliver(t.Context(), c, "t", []entry{numbered(0, 1)})
+			err := deliver(t.Context(), c, new(producers), "t", []entry{numbered(0, 1)})
 			if missing := err != nil && explain(err).code == codeNoTopic; missing != wantMissing || !wantMissing && len(c.logs) != 1 {
 				t.Errorf("after %d denials the error is %v and the logs are %v; want a missing topic: %v", denials, err, c.logs, wantMissing)
 			}
@@ -242,7 +284,7 @@ func TestARequestGoesOnWhileItsQuotaLetsItAdvance(t *testing.T) {
 				entries = append(entries, numbered(i, firstBatchLimit*2/3))
 			}
 
-			err := deliver(t.Context(), c, "t", entries)
+			err := deliver(t.Context(), c, new(producers), "t", entries)
 			got := ""
 			if f := summarize(entries); f != nil {
 				got = f.message
@@ -279,7 +321,7 @@ func TestARequestGoesOnWhileItsRecordsAreRejected(t *testing.T) {
 			}
 		}
 
-		err := deliver(t.Context(), c, "t", entries)
+		err := deliver(t.Context(), c, new(producers), "t", entries)
 		if f := summarize(entries); err != nil || f == nil || f.status() != http.StatusUnprocessableEntity || len(c.logs[0]) != 50 {
 			t.Errorf("failure = %v (%v) with %d records stored, want 422 with 50", f, err, len(c.logs[0]))
 		}
@@ -298,7 +340,7 @@ func TestATopicThatShrinksDuringARequestIsNoPermanentFailure(t *testing.T) {
 			entries = append(entries, numbered(i, 10))
 		}
 
-		if err := deliver(t.Context(), c, "t", entries); err != nil {
+		if err := deliver(t.Context(), c, new(producers), "t", entries); err != nil {
 			t.Fatalf("error = %v, want a failure for each record", err)
 		}
 		for i, e := range entries {

@@ -43,8 +43,8 @@ func rawRequest(topic, body string) string {
 
 func expectRecords(t *testing.T, u fixture.User, topic string, want int) {
 	t.Helper()
-	if _, end, err := u.Bounds(topic, 0); err != nil || end < int64(want) {
-		t.Errorf("%s has %d records (%v), want at least %d", topic, end, err, want)
+	if _, end, err := u.Bounds(topic, 0); err != nil || end != int64(want) {
+		t.Errorf("%s has %d records (%v), want %d", topic, end, err, want)
 	}
 }
 
