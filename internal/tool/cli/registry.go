@@ -35,6 +35,9 @@ const (
 	probeTimeout = 5 * time.Second
 )
 
+// ErrRegistryUnreachable is in the error of FindRegistry if a broker has a registry that does not respond to this client.
+var ErrRegistryUnreachable = errors.New("it cannot be reached")
+
 // NoRegistry is the error for a cluster in which FindRegistry has found none. It ends with the
 // sentence that tells the command's way to name another registry.
 func NoRegistry(otherwise string) error {
@@ -189,7 +192,7 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 			return address, nil
 		}
 	}
-	return "", fmt.Errorf("broker %d serves a schema registry at %s, but it cannot be reached; set schema.registry.url: %w", broker.NodeID, bound, err)
+	return "", fmt.Errorf("broker %d serves a schema registry at %s, but %w; set schema.registry.url: %w", broker.NodeID, bound, ErrRegistryUnreachable, err)
 }
 
 // probeRegistry verifies that an address leads to the registry of this cluster. Behind a

@@ -102,7 +102,7 @@ func runProduce(c *cli.Call) error {
 	}
 	defer s.close()
 
-	to, err := lookUpDestination(c.Context, props, topic)
+	to, err := lookUpDestination(c.Context, c, props, topic)
 	if to.missing {
 		err = c.CautionUnknown("topic", topic, to.others, producingCreates)
 	}

@@ -105,7 +105,7 @@ func runConsoleProducer(c *cli.Call) error {
 	if !c.Script {
 		ctx, cancel := context.WithTimeout(c.Context, lookupTimeout)
 		defer cancel()
-		to, err = lookUpDestination(ctx, props, a.Text("topic"))
+		to, err = lookUpDestination(ctx, c, props, a.Text("topic"))
 
 		// That usually means a wrong security.protocol. After any other error, the producer waits for its brokers.
 		if _, hungUp := errors.AsType[*kgo.ErrFirstReadEOF](err); hungUp {
