@@ -62,6 +62,7 @@
 //	truncation         truncate.go setaside.go setaside_held.go
 //	retention          retention.go retention_policy.go retention_trim.go retention_urgent.go
 //	                   retention_verify.go retention_roll.go retention_excess.go retention_arrival.go
+//	                   retention_undated.go
 //	                   start_save.go tiered.go
 //	compaction         cleaner.go cleaner_run.go cleaner_copy.go cleaner_memory.go cleaner_overdue.go
 //	                   cleaner_stats.go compaction_offsets.go tombstones.go

@@ -117,6 +117,7 @@ type Log struct {
 		backfilled    *producerstate.State // equals producers once backfillBeforeRemoval has read the log for them
 		snapshots     []snapshot.Pending   // taken at rolls, not written yet
 		jitter        int64                // of the active segment, ms
+		undatedRolls  int64                // see maySeparateLocked
 		redo          redoState
 	}
 }
