@@ -82,4 +82,6 @@
 //     waits for them. A group with nothing beyond an end keeps its members and its state (rewind_shares.go).
 //  18. A topic that a link has copied follows it, is listed as writable, or is named by the comparison, even
 //     after a follow has replaced the link's pattern (follow.go).
+//  19. No command adds topics to a link if that would admit readers whom the source's ACLs may keep out, or
+//     give their records another registry's schemas, unless the command accepts that (admit.go).
 package mirror

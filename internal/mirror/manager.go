@@ -31,6 +31,7 @@ func (m *Manager) register(commands command.Handlers) {
 		mirrorreq.FailoverCommand: m.Failover,
 		mirrorreq.DeleteCommand:   m.Delete,
 		mirrorreq.FollowCommand:   m.follow,
+		mirrorreq.PreviewCommand:  m.preview,
 	} {
 		command.Handle(commands, name, serve)
 	}

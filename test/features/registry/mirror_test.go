@@ -52,7 +52,8 @@ func TestALinkKnowsOfCopiedSchemas(t *testing.T) {
 	destination, _ := start(t)
 	standby := fixture.UserOf(t, destination.Addrs()[0])
 	primary.run(`POST /subjects/a/versions {"schema":<a>} => {"id":1}`)
-	fixture.Contains(t, standby.Run("mirror create --name primary --topics orders --source "+source.Addrs()[0]), "they are not copied")
+	fixture.Contains(t, standby.Run("mirror create --name primary --topics orders --without-schemas --source "+source.Addrs()[0]),
+		"they are not copied")
 	standby.Run("schemas copy --from " + primary.url)
 	fixture.Lacks(t, standby.Await("mirror status", "once more with --cutover"), "they are not copied")
 	standby.Run("schemas copy --cutover --from " + primary.url)

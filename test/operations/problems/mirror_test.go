@@ -39,7 +39,7 @@ func TestEachProblemOfALinkShowsEverywhereAndClears(t *testing.T) {
 		codes: []string{"mirror-secrets-unencrypted"}, state: "healthy",
 		cause: func(o observer) {
 			source.Produce("t-first", "a=1")
-			o.Run("mirror create --name east --topics t-.* --source " + source.Bootstrap)
+			o.Run("mirror create --name east --topics t-.* --without-acls --source " + source.Bootstrap)
 
 			// Only earlier releases store credentials without a password.encoder.secret.
 			_, released := real.ReleaseAt(t, real.Release0_13)

@@ -1,0 +1,118 @@
+//go:build interop
+
+package mirror
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+)
+
+// expectRefusal runs a command and its dry run.
+func expectRefusal(c fixture.User, line string, parts ...string) {
+	c.T().Helper()
+	c.Fails(line+" --dry-run", parts...)
+	c.Fails(line, parts...)
+}
+
+func TestALinkAdmitsNoReaderWhomTheSourceKeepsOut(t *testing.T) {
+	t.Parallel()
+	secured := func() (fixture.User, string) {
+		addr := "127.0.0.1:" + real.FreePort(t)
+		c, _ := single(t, append([]string{"listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://" + addr, "sasl.enabled.mechanisms=PLAIN",
+			"listener.name.sasl_plaintext.plain.sasl.jaas.config=" + plainModule + `user_report="secret";`}, authorizer...)...)
+		c.Succeeds("acls add --allow-principal User:report --operation Read --operation DescribeConfigs --topic *")
+		return c, addr
+	}
+	login := fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
+		"sasl.jaas.config="+plainModule+`username="report" password="secret";`)
+	from, sourceAddr := secured()
+	to, addr := secured()
+	open, _ := single(t)
+	for _, topic := range []string{"orders", "payroll"} {
+		from.CreateTopic(topic, 1)
+		writeBatches(from, topic, "a")
+	}
+	from.Succeeds("acls add --deny-principal User:report --operation Read --topic payroll")
+	from.Await("acls list", "DENY")
+	create := "mirror create --source " + from.Bootstrap + " --name l --topics "
+
+	expectRefusal(to, create+".*", "User:report could read the copy of payroll", "add --acls", "--without-acls")
+	expectRefusal(open, create+"orders", "anyone could read", "authorizer.class.name")
+	expectRefusal(open, create+"future.*", "anyone could read")
+	expectRefusal(to, "mirror create --name l --topics orders --source "+sourceAddr+" --source-config "+login, "does not show its ACLs")
+	to.Succeeds("mirror status", "no links")
+	fixture.Lacks(t, to.Succeeds("topics list"), "orders", "payroll")
+
+	// Both clusters admit the same readers to this topic. A wider pattern is checked on each path.
+	to.Succeeds(create + "orders")
+	expectRefusal(to, "mirror update l --topics .*", "payroll")
+	awaitValues(to, "orders", "a")
+	to.Succeeds("mirror failover l")
+	expectRefusal(to, "mirror follow l --topics .*", "payroll")
+	to.Succeeds("mirror follow l --topics .* --acls")
+	awaitValues(to, "payroll", "a")
+	fixture.Lacks(t, to.At(addr).Fails("consume payroll -n 1 --command-config "+login), "\na\n")
+
+	// The operator's choice lasts through a drill.
+	open.Succeeds(create + ".* --without-acls")
+	awaitValues(open, "payroll", "a")
+	open.Succeeds("mirror failover l")
+	open.Succeeds("mirror follow l")
+	open.Succeeds("mirror update l --topics orders")
+}
+
+func TestALinkGivesNoRecordAnothersSchema(t *testing.T) {
+	t.Parallel()
+	withRegistry := func() (fixture.User, string) {
+		addr := "127.0.0.1:" + real.FreePort(t)
+		c, _ := single(t, "schema.registry.listen="+addr)
+		return c, "http://" + addr
+	}
+	register := func(c fixture.User, subject, field string) {
+		schema := `{"type":"record","name":"R","fields":[{"name":"` + field + `","type":"int"}]}`
+		file := filepath.Join(t.TempDir(), "schema.avsc")
+		fixture.Check(t, os.WriteFile(file, []byte(schema), 0o600))
+		c.Succeeds("schemas register " + subject + " -f " + file)
+	}
+	from, registry := withRegistry()
+	fresh, _ := withRegistry()
+	used, _ := withRegistry()
+	from.CreateTopic("orders", 1)
+	from.CreateTopic("logs", 1)
+	create := "mirror create --source " + from.Bootstrap + " --name l --topics "
+
+	expectRefusal(fresh, create+"orders", "add _schemas to --topics", "--without-schemas")
+	register(from, "orders-value", "cents")
+	register(used, "refunds-value", "refund")
+	writeBatches(from, "orders", "\x00\x00\x00\x00\x01\x02")
+	expectRefusal(fresh, create+"orders", "add _schemas to --topics")
+	expectRefusal(used, create+".*", "barnabas schemas copy", "--without-schemas")
+	used.Succeeds("mirror status", "no links")
+
+	used.Succeeds(create + "logs --without-schemas")
+	expectRefusal(used, "mirror update l --topics logs,orders", "a record of orders")
+
+	fresh.Succeeds(create + "orders,_schemas")
+	fresh.Await("consume orders -n 1 -o json", `{"cents":1}`)
+	fresh.Succeeds("mirror create --name second --topics logs --source " + from.Bootstrap)
+
+	copied, _ := withRegistry()
+	copied.Run("schemas copy --from " + registry)
+	copied.Succeeds(create + "orders")
+}
+
+func TestTheCommandsOptionsWorkWithThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	from, _ := single(t)
+	to := connect(t, fixture.Start(t, 1, fixture.With(small...), fixture.OfRelease(real.PreviousRelease)).Bootstrap)
+	from.CreateTopic("t", 1)
+	writeBatches(from, "t", "a")
+
+	to.Succeeds("mirror create --name t --topics t --dry-run --source "+from.Bootstrap, "would create link t")
+	createLink(to, "t", from, "--without-acls --without-schemas")
+	awaitValues(to, "t", "a")
+}
