@@ -5,6 +5,9 @@ package rest
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -45,7 +48,11 @@ func TestEachRequestIsStoredOnceThroughKillsOfItsLeader(t *testing.T) {
 			})
 		}
 		<-midway
-		c.Kill(leader)
+		if round%2 == 0 {
+			killWithUnacknowledgedBatches(t, c, leader)
+		} else {
+			c.Kill(leader)
+		}
 		sending.Wait()
 		c.Start(leader)
 	}
@@ -67,6 +74,23 @@ func TestEachRequestIsStoredOnceThroughKillsOfItsLeader(t *testing.T) {
 		t.Errorf("%d requests failed, want at most those that a kill interrupts", failed)
 	}
 	t.Logf("%d requests through %d kills: %d failed, and %d are stored", len(statuses), kills, failed, len(copies))
+}
+
+// killWithUnacknowledgedBatches kills a leader whose successor has batches that the last replica holds up.
+// A kill at a random moment finds such batches only now and then.
+func killWithUnacknowledgedBatches(t *testing.T, c *fixture.Cluster, leader *fixture.Node) {
+	followers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *fixture.Node) bool { return n == leader })
+	successor, last := followers[0], followers[1]
+	logSize := func(n *fixture.Node) int64 {
+		info, err := os.Stat(filepath.Join(n.Dir, "hooks-0", "00000000000000000000.log"))
+		fixture.Check(t, err)
+		return info.Size()
+	}
+
+	last.Freeze()
+	defer last.Thaw()
+	real.Until(t, patience, "the successor to have the leader's log", func() bool { return logSize(successor) == logSize(leader) })
+	c.Kill(leader)
 }
 
 // awaitLeaderOfThree returns the leader of partition 0 once three replicas are in sync.
