@@ -73,7 +73,7 @@ func (m *Manager) checkReaders(ctx context.Context, a addition) error {
 	}
 
 	there, unread := listACLs(ctx, a.source.Request)
-	hasNone := errors.Is(unread, wire.SecurityDisabled) || command.LacksAPI(unread)
+	hasNone := errors.Is(unread, wire.SecurityDisabled) || errors.Is(unread, ErrNotServed)
 	if hasNone || (unread == nil && len(there) == 0) {
 		return nil
 	}
@@ -177,7 +177,7 @@ func servesRegistry(ctx context.Context, source Cluster) (serves bool, err error
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(wire.RegistryTag, nil)
 	response, err := source.Request(ctx, request)
-	if command.LacksAPI(err) {
+	if errors.Is(err, command.ErrUnsupported) {
 		return false, nil
 	} else if err != nil {
 		return false, fmt.Errorf("cannot ask the source for its schema registry: %w", err)

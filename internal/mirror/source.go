@@ -44,6 +44,9 @@ type Reader interface {
 // link compares its logs again, since the source may have restarted, but reports no problem.
 var ErrReconnected = errors.New("the connection was replaced")
 
+// ErrNotServed begins the error of a request to a Cluster that lacks its API, as a hosted service may.
+var ErrNotServed = errors.New("the source does not serve")
+
 // Position is the next offset to read from a partition.
 type Position struct {
 	wire.TopicPartition

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
@@ -73,7 +74,7 @@ func (s *source) require(ctx context.Context, key kmsg.Key) error {
 	case key == kmsg.DescribeCluster: // which carries the commands
 		return command.ErrUnsupported
 	}
-	return fmt.Errorf("the source does not serve %s", key.Name())
+	return fmt.Errorf("%w %s", mirror.ErrNotServed, key.Name())
 }
 
 // negotiated sends each request in the newest version that its broker serves, up to the request's own.
