@@ -11,8 +11,8 @@ import (
 	"barnabas/test/support/real"
 )
 
-// expectRefusal runs a command and its dry run.
-func expectRefusal(c fixture.User, line string, parts ...string) {
+// expectRejection runs a command and its dry run.
+func expectRejection(c fixture.User, line string, parts ...string) {
 	c.T().Helper()
 	c.Fails(line+" --dry-run", parts...)
 	c.Fails(line, parts...)
@@ -40,19 +40,19 @@ func TestALinkAdmitsNoReaderWhomTheSourceKeepsOut(t *testing.T) {
 	from.Await("acls list", "DENY")
 	create := "mirror create --source " + from.Bootstrap + " --name l --topics "
 
-	expectRefusal(to, create+".*", "User:report could read the copy of payroll", "add --acls", "--without-acls")
-	expectRefusal(open, create+"orders", "anyone could read", "authorizer.class.name")
-	expectRefusal(open, create+"future.*", "anyone could read")
-	expectRefusal(to, "mirror create --name l --topics orders --source "+sourceAddr+" --source-config "+login, "does not show its ACLs")
+	expectRejection(to, create+".*", "User:report could read the copy of payroll", "add --acls", "--without-acls")
+	expectRejection(open, create+"orders", "anyone could read", "authorizer.class.name")
+	expectRejection(open, create+"future.*", "anyone could read")
+	expectRejection(to, "mirror create --name l --topics orders --source "+sourceAddr+" --source-config "+login, "does not show its ACLs")
 	to.Succeeds("mirror status", "no links")
 	fixture.Lacks(t, to.Succeeds("topics list"), "orders", "payroll")
 
 	// Both clusters admit the same readers to this topic. A wider pattern is checked on each path.
 	to.Succeeds(create + "orders")
-	expectRefusal(to, "mirror update l --topics .*", "payroll")
+	expectRejection(to, "mirror update l --topics .*", "payroll")
 	awaitValues(to, "orders", "a")
 	to.Succeeds("mirror failover l")
-	expectRefusal(to, "mirror follow l --topics .*", "payroll")
+	expectRejection(to, "mirror follow l --topics .*", "payroll")
 	to.Succeeds("mirror follow l --topics .* --acls")
 	awaitValues(to, "payroll", "a")
 	fixture.Lacks(t, to.At(addr).Fails("consume payroll -n 1 --command-config "+login), "\na\n")
@@ -85,16 +85,16 @@ func TestALinkGivesNoRecordAnothersSchema(t *testing.T) {
 	from.CreateTopic("logs", 1)
 	create := "mirror create --source " + from.Bootstrap + " --name l --topics "
 
-	expectRefusal(fresh, create+"orders", "add _schemas to --topics", "--without-schemas")
+	expectRejection(fresh, create+"orders", "add _schemas to --topics", "--without-schemas")
 	register(from, "orders-value", "cents")
 	register(used, "refunds-value", "refund")
 	writeBatches(from, "orders", "\x00\x00\x00\x00\x01\x02")
-	expectRefusal(fresh, create+"orders", "add _schemas to --topics")
-	expectRefusal(used, create+".*", "barnabas schemas copy", "--without-schemas")
+	expectRejection(fresh, create+"orders", "add _schemas to --topics")
+	expectRejection(used, create+".*", "barnabas schemas copy", "--without-schemas")
 	used.Succeeds("mirror status", "no links")
 
 	used.Succeeds(create + "logs --without-schemas")
-	expectRefusal(used, "mirror update l --topics logs,orders", "a record of orders")
+	expectRejection(used, "mirror update l --topics logs,orders", "a record of orders")
 
 	fresh.Succeeds(create + "orders,_schemas")
 	fresh.Await("consume orders -n 1 -o json", `{"cents":1}`)
