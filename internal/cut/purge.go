@@ -1,19 +1,11 @@
 package cut
 
-import (
-	"regexp"
-	"sync"
-)
-
-// repartitionName matches the repartition topics of Kafka Streams, those of foreign-key joins included.
-var repartitionName = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`-(repartition|subscription-(registration|response)-topic|SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
-})
+import "barnabas/internal/protocol/topicname"
 
 // IsPurge reports whether a copy can do without a partition's records below end, because they are of a
 // repartition topic and its application has processed them. committed returns a group's offset there.
 func IsPurge(topic string, end int64, committed func(group string) (offset int64, ok bool)) bool {
-	if !repartitionName().MatchString(topic) {
+	if kind, _ := topicname.OfStreams(topic); kind != topicname.Repartition {
 		return false
 	}
 	// The name begins with the application's group and a hyphen, and the group may have hyphens too.

@@ -1,5 +1,5 @@
 // Package topicname holds Kafka's rules for the names of topics, and the names of its internal
-// topics. It has no state.
+// topics and those of Kafka Streams. It has no state.
 package topicname
 
 import "strings"

@@ -2,9 +2,9 @@ package teams
 
 import (
 	"math"
-	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 )
 
 // Shape is what the limits need to know of a topic. The zero value is a topic that does not exist.
@@ -71,9 +71,17 @@ func costOf(topic string, s Shape) cost {
 }
 
 // keepsState reports whether a topic holds state or unfinished work, which retention would destroy.
-// Kafka Streams asks for unlimited retention of its repartition topics, and empties them itself.
 func keepsState(topic string, c *config.Topic) bool {
-	return c.Compact || c.DeadLetters || strings.HasSuffix(topic, "-repartition")
+	return c.Compact || c.DeadLetters || isOfStreams(topic, c)
+}
+
+// isOfStreams reports whether Kafka Streams has made a topic. Streams chooses its retention: none for a repartition
+// topic, which it empties itself, and the window for the changelog of a join, which is not compacted.
+func isOfStreams(topic string, c *config.Topic) bool {
+	// A team's own "shop.orders-changelog" must not escape. Nobody but Streams has a reason to set the default
+	// timestamp type, which it does on each of its topics.
+	kind, ambiguous := topicname.OfStreams(topic)
+	return kind != topicname.NotStreams && (!ambiguous || c.SetsCreateTime)
 }
 
 // ReservedBytes returns how much disk one replica of a topic may come to use. It is 0 if retention does not bound that.

@@ -4,32 +4,27 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// internalSuffix matches the names that Kafka Streams gives to its internal topics.
-const internalSuffix = `(-changelog|-repartition|-subscription-(registration|response)-topic|` +
-	`-KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`
-
 // internalTopics returns the topics that may be deleted with a group. A topology can name any topic as
 // a changelog, and does name the source of a table, so only those count that are named as the group's own.
 func (t streamsTool) internalTopics(g *groups.StreamsGroup) (names []string) {
-	hasSuffix := regexp.MustCompile(internalSuffix).MatchString
 	sources := g.SourceTopics()
 	for _, sub := range g.Subtopologies() {
 		for _, name := range slices.Concat(sub.RepartitionSources, sub.Changelogs) {
-			switch {
+			switch kind, _ := topicname.OfStreams(name); {
 			case slices.Contains(sources, name), slices.Contains(names, name):
-			case strings.HasPrefix(name, g.Group+"-") && hasSuffix(name):
+			case strings.HasPrefix(name, g.Group+"-") && kind != topicname.NotStreams:
 				names = append(names, name)
 			default:
 				fmt.Fprintf(t.Err, "Warning: topic '%s' is kept, since its name is not that of an internal topic of group '%s'.\n",
