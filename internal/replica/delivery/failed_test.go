@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
 )
 
-func TestAPartitionStopsWhenItsFailedRecordsFillItAndTheWarningSaysSo(t *testing.T) {
+//problem:causes share-partition-stopped takes 19,000 failed jobs, each with its own round trips
+func TestAPartitionStopsWhenItsFailedRecordsFillItAndTheClusterIsDegraded(t *testing.T) {
 	c := testConfig()
 	c.KeepsFailed, c.MaxLocks, c.DeliveryLimit = true, 2000, 1
 	m := managerWith(t, 1<<20, 1)
@@ -20,8 +22,8 @@ func TestAPartitionStopsWhenItsFailedRecordsFillItAndTheWarningSaysSo(t *testing
 	// Of each three records, one is accepted, one is rejected and one runs out of attempts.
 	var failed int64
 	for w, now := &p.mu.w, time.Unix(0, 0); w.mayGrow(c); failed += 500 {
-		if problems := m.Problems(1); strings.Contains(problems[0].Cause, "no new records") {
-			t.Fatalf("with %d failed records, cause = %q, want no stop", failed, problems[0].Cause)
+		if problems := m.Problems(1); len(problems) != 1 {
+			t.Fatalf("with %d failed records, problems = %v, want only the warning", failed, problems)
 		}
 
 		first := w.end
@@ -35,8 +37,12 @@ func TestAPartitionStopsWhenItsFailedRecordsFillItAndTheWarningSaysSo(t *testing
 		}
 	}
 
-	const want = "19000 records that ran out of attempts on broker 1, and gets no new records from 1 partition"
-	if got := m.Problems(1)[0].Cause; !strings.Contains(strings.Replace(got, "19,000", "19000", 1), want) {
+	const want = "19000 records that ran out of attempts on broker 1"
+	problems := m.Problems(1)
+	if len(problems) != 2 || problems[1].Code != "share-partition-stopped" || problems[1].Severity != problem.Degraded {
+		t.Fatalf("problems = %v, want the warning and share-partition-stopped", problems)
+	}
+	if got := problems[0].Cause; !strings.Contains(strings.Replace(got, "19,000", "19000", 1), want) {
 		t.Errorf("cause = %q, want %q", got, want)
 	}
 }
