@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"time"
 
 	"barnabas/internal/storage/segment"
 )
@@ -33,4 +34,43 @@ func (l *Log) unlessKeptForArrival(old bool, limit expiry, s *segment.Segment, n
 	}
 	kept, err := l.keepsForArrival(s, now)
 	return err == nil && !kept, err
+}
+
+// ArrivalHold describes the oldest records that stay only because of when they were written to this replica.
+type ArrivalHold struct {
+	End  int64         // the offset after them
+	Left time.Duration // until retention may delete all of them
+}
+
+// RetentionAwaitsArrival returns false unless retention has stopped at a segment whose timestamps have expired.
+func (l *Log) RetentionAwaitsArrival() (hold ArrivalHold, waits bool) {
+	c := l.config.Load()
+	if !c.Delete || !c.ByArrival || c.RetentionMs < 0 || c.RemoteStorage || l.LowOnSpace() || l.ready() != nil {
+		return hold, false
+	}
+
+	// The end comes first, so that the hold covers no record that arrives meanwhile.
+	end := l.EndOffset()
+	_, kept, _ := l.splitExpired(c)
+	now := l.dir().now().UnixMilli()
+	for i, s := range kept {
+		newest := s.MaxTimestamp.Load()
+		if newest < 0 || now-newest <= c.RetentionMs {
+			break
+		}
+		info, err := l.dir().FS().Stat(s.Path())
+		if err != nil {
+			break
+		}
+
+		if written := info.ModTime().UnixMilli(); c.KeepsForArrival(newest, written, now) {
+			leftMs := written + c.ArrivalHoldMs(newest, written) - now
+			hold.Left = max(hold.Left, time.Duration(leftMs)*time.Millisecond)
+		}
+		hold.End = end
+		if i+1 < len(kept) {
+			hold.End = kept[i+1].Base
+		}
+	}
+	return hold, hold.Left > 0 && hold.End > l.StartOffset()
 }

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/prose"
 )
 
 // whyCleanup explains what keeps retention or compaction from removing a
@@ -23,6 +24,14 @@ func (e *Explainer) whyCleanup(p *replica.Partition) (reasons []string) {
 	if p.View().Role == replica.Leader && log.RetentionAwaitsTransaction() {
 		reasons = append(reasons, fmt.Sprintf("Partition %d: retention waits for a transaction that is open at offset %d, until the disk is low on space. "+
 			"The command barnabas transactions finds and aborts one that hangs.", p.Index, log.LastStableOffset()))
+	}
+	if p.View().Role == replica.Leader {
+		if hold, waits := log.RetentionAwaitsArrival(); waits {
+			reasons = append(reasons, fmt.Sprintf("Partition %d: the records below offset %d are past retention.ms, but stay for another %s, "+
+				"because they were written to broker %d recently, as by a backfill or a move of the replica (log.retention.by.arrival.enable). "+
+				"To delete them now, run delete-records up to that offset.",
+				p.Index, min(hold.End, p.HighWatermark()), prose.Duration(hold.Left.Round(time.Second)), e.o.BrokerID))
+		}
 	}
 	if f := log.FutureTimestamp(); f != nil {
 		remedy := "Set it to 0 until the segment is compacted."

@@ -82,6 +82,22 @@ func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 	}
 }
 
+// The files are as new as those of a replica that has just moved.
+func TestWhyNamesOldRecordsThatStayBecauseTheirFilesAreNew(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t)
+	c.CreateTopic("orders", 1)
+	old := time.Now().Add(-3 * 24 * time.Hour)
+	c.SendRecords(c.Client(), &kgo.Record{Topic: "orders", Timestamp: old}, &kgo.Record{Topic: "orders", Timestamp: old})
+	c.Await("why orders", "waits for nothing")
+
+	c.Run("configs alter --topic orders --add-config retention.ms=86400000")
+	c.Await("why orders", "below offset 2 are past retention.ms, but stay for another", "delete-records")
+
+	c.DeleteRecords("orders", 0, 2)
+	c.Await("why orders", "waits for nothing")
+}
+
 func TestLogTellsWhyAGroupRebalanced(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
