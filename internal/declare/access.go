@@ -35,7 +35,7 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 		}
 	}
 
-	seeksRoles := len(s.Teams) > 0 && (policy.Prune || dropsPrefix(s.Teams, current.defaults))
+	seeksRoles := len(s.Teams) > 0 && (policy.Prune || policy.FindLeftovers || dropsPrefix(s.Teams, current.defaults))
 	if len(s.ACLs)+len(s.Users) > 0 || seeksRoles {
 		current.acls, err = c.acls(ctx)
 		if errors.Is(err, kerr.SecurityDisabled) && len(s.ACLs) > 0 {

@@ -25,6 +25,8 @@ type Policy struct {
 	KeepAccess bool
 	// NoteUndeclared names the topics of the declared teams that no file has.
 	NoteUndeclared bool
+	// FindLeftovers looks for what former members and removed teams keep, if the files declare teams.
+	FindLeftovers bool
 	// Caller is the login of this client, which no step may lock out.
 	Caller Caller
 }
@@ -102,6 +104,8 @@ type Plan struct {
 	Steps []Step
 	// Notes name the differences that stay.
 	Notes []string
+	// Leftovers is set with Policy.FindLeftovers.
+	Leftovers []Leftover
 
 	teams teamChange
 	// onDropped are the notes on prefixes that teams give up. No plan knows those once the teams have changed.
@@ -152,6 +156,9 @@ func newPlan(s *spec.Spec, current *state, policy Policy) (*Plan, spec.Errors) {
 	}
 	if policy.NoteUndeclared {
 		p.noteUndeclaredTopics(s)
+	}
+	if policy.FindLeftovers && len(s.Teams) > 0 {
+		p.findLeftovers(s)
 	}
 	p.protectCaller()
 	p.orderSteps()

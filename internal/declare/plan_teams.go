@@ -176,11 +176,7 @@ func dropsPrefix(teams []spec.Team, defaults map[string]string) bool {
 
 // notesOnPartOfARole names an ACL that stays, if it may be what remains of a former member's role.
 func notesOnPartOfARole(teams []spec.Team, b spec.Binding) (notes []string) {
-	isOnPrefix := func(prefix string) bool {
-		isOfRole := func(role spec.Role) bool { return slices.Contains(role.Bindings(b.Principal, prefix), b) }
-		isNamed := strings.TrimPrefix(b.Name, config.DeadLetterPrefix) == prefix
-		return isNamed && slices.ContainsFunc(spec.Roles, isOfRole) || isOfStreams(b, prefix)
-	}
+	isOnPrefix := func(prefix string) bool { return isOfARole(b, prefix) }
 	for _, team := range teams {
 		if slices.ContainsFunc(team.Prefixes, isOnPrefix) {
 			notes = append(notes, fmt.Sprintf("the ACL \"%s\" stays, since its principal has no whole role in team %s", b, team.Name))

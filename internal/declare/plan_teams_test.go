@@ -206,3 +206,42 @@ func TestNoRequestHasMorePartitionsThanBrokersTake(t *testing.T) {
 		t.Errorf("steps in requests = %d, want %d", sent, len(steps))
 	}
 }
+
+func TestACheckFindsWhatFormerMembersAndRemovedTeamsKeep(t *testing.T) {
+	const (
+		outsider = "acls: [{principal: User:outsider, resource: {type: topic, name: shop.orders}, operations: [read]}]\n"
+		both     = "teams: [{name: shop, readers: [User:a]}, {name: pay, readers: [User:b]}]"
+	)
+	withoutOneACL := func(current *state) { delete(current.acls, spec.Roles[2].Bindings("User:a", "shop.")[1]) }
+	withoutKeysOfPay := func(current *state) { delete(current.defaults, "team.pay.prefixes") }
+
+	for name, c := range map[string]struct {
+		next   string
+		prune  bool
+		byHand func(*state)
+		want   []string
+	}{
+		"no change":                   {next: both},
+		"a file without teams":        {next: "topics: []"},
+		"a whole role":                {next: "teams: [{name: shop}, {name: pay, readers: [User:b]}]", want: []string{"User:a"}},
+		"a whole role that is pruned": {next: "teams: [{name: shop}, {name: pay, readers: [User:b]}]", prune: true},
+		"a part of a role":            {"teams: [{name: shop}, {name: pay, readers: [User:b]}]", true, withoutOneACL, []string{"User:a"}},
+		"a member of another team":    {next: "teams: [{name: shop}, {name: pay, readers: [User:a, User:b]}]", want: []string{"User:a"}},
+		"a removed team":              {next: "teams: [{name: shop, readers: [User:a]}]", prune: true, want: []string{"User:b"}},
+		"a removed team, and no keys": {"teams: [{name: shop, readers: [User:a]}]", true, withoutKeysOfPay, []string{"User:b"}},
+	} {
+		current := stateOf(loadText(t, outsider+both))
+		if c.byHand != nil {
+			c.byHand(current)
+		}
+
+		plan, faults := newPlan(loadText(t, c.next), current, Policy{Prune: c.prune, FindLeftovers: true})
+		var got []string
+		for _, leftover := range plan.Leftovers {
+			got = append(got, leftover.Principal)
+		}
+		if got = slices.Compact(got); len(faults) > 0 || !slices.Equal(got, c.want) {
+			t.Errorf("%s: principals with leftovers = %v, faults = %v; want %v", name, got, faults, c.want)
+		}
+	}
+}

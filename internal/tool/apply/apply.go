@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/internal/declare"
@@ -36,7 +37,7 @@ func ApplyCommand() *cli.Command {
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: "file", Aliases: []string{"f"}, Arg: "file", Text: "The same as an argument. Repeat the option for more."},
 			{Name: "dry-run", Text: "Print the steps and have the brokers validate them, but change nothing."},
-			{Name: "check", Text: "Like --dry-run, but exit with 1 if there is a step."},
+			{Name: "check", Text: "Like --dry-run, but exit with 1 if there is a step, or a former member of a team keeps an ACL."},
 			{Name: "prune", Text: "Remove the configs, limits, credentials and ACLs that declared teams, topics, groups, quotas and " +
 				"principals have beyond the files."},
 			{Name: "allow-record-loss", Text: "Allow steps that can delete records, such as a shorter retention, " +
@@ -61,7 +62,9 @@ type applied struct {
 	// Steps are those that ran, or would run.
 	Steps []declare.Step `json:"steps"`
 	Notes []string       `json:"notes,omitempty"`
-	Error string         `json:"error,omitempty"`
+	// RemoveLeftovers has the commands that remove the ACLs of former members and removed teams.
+	RemoveLeftovers []string `json:"remove_leftovers,omitempty"`
+	Error           string   `json:"error,omitempty"`
 }
 
 func applyOptions(c *cli.Call) (o declare.Options, err error) {
@@ -83,6 +86,7 @@ func applyOptions(c *cli.Call) (o declare.Options, err error) {
 		ResetPasswords:      a.Has("reset-passwords"),
 		KeepAccess:          a.Has("no-revoke"),
 		NoteUndeclared:      a.Has("check") || a.Has("prune"),
+		FindLeftovers:       a.Has("check"),
 		AllowRecordLoss:     a.Has("allow-record-loss"),
 		AllowMorePartitions: a.Has("allow-more-partitions"),
 	}
@@ -128,6 +132,9 @@ func runApply(c *cli.Call) error {
 	result.Notes = declared.Notes
 	if plan != nil {
 		result.Notes = slices.Concat(result.Notes, plan.Notes)
+		for _, leftover := range plan.Leftovers {
+			result.RemoveLeftovers = append(result.RemoveLeftovers, c.Suggest(leftover.RemoveCommand()...))
+		}
 	}
 	if err == nil && options.Prune {
 		result.Notes = slices.Concat(result.Notes, target.noteUndeclared(c.Context, declared))
@@ -174,6 +181,11 @@ func (a applied) print(c *cli.Call, failure error) error {
 		fmt.Fprintf(c.Err, "Note: %s\n", c.NameCluster(note))
 	}
 
+	if len(a.RemoveLeftovers) > 0 {
+		fmt.Fprintf(c.Err, "Former members or removed teams keep ACLs that these files do not grant. "+
+			"If another file grants them, add it to the command. Otherwise remove them:\n  %s\n", strings.Join(a.RemoveLeftovers, "\n  "))
+	}
+
 	changes := cli.Counted(len(a.Steps), "change")
 	_, rejected := errors.AsType[*spec.Error](failure)
 	if failure != nil {
@@ -183,6 +195,7 @@ func (a applied) print(c *cli.Call, failure error) error {
 	}
 
 	switch {
+	case failure == nil && len(a.Steps) == 0 && len(a.RemoveLeftovers) > 0: // they are the result
 	case failure == nil && len(a.Steps) == 0:
 		c.Printf("No changes.\n")
 	case failure == nil && a.DryRun:
@@ -200,7 +213,7 @@ func (a applied) print(c *cli.Call, failure error) error {
 			return err
 		}
 	}
-	differs := c.Args.Has("check") && len(a.Steps) > 0
+	differs := c.Args.Has("check") && len(a.Steps)+len(a.RemoveLeftovers) > 0
 	if failure != nil || differs {
 		return cli.ErrReported
 	}

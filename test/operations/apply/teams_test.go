@@ -5,6 +5,7 @@ package apply
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -210,6 +211,24 @@ topics: [{name: shop.fine, partitions: 1}, {name: shop.wide, partitions: 2}]`), 
 	exported := c.Run("export")
 	fixture.Contains(t, exported, "User:a", "User:outsider", "max.total.partitions: 0")
 	fixture.Lacks(t, exported, "User:b", "old.", "shop.x-", "contact", "max.partitions")
+}
+
+func TestACheckFailsUntilItsCommandsHaveRemovedWhatFormerMembersKeep(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(withACLs...))
+	c.Run("apply " + file(t, "teams: [{name: shop, applications: [User:stays, User:left], streams: [shop.x]}, {name: pay, readers: [User:removed]}]"))
+	c.Run("acls --remove --force --allow-principal User:left --topic shop. --resource-pattern-type prefixed --operation Write")
+
+	next := file(t, "teams: [{name: shop, applications: [User:stays], streams: [shop.x]}]")
+	c.Run("apply --prune " + next)
+	said := c.Exits(1, "apply --check "+next, "User:left", "User:removed")
+	fixture.Lacks(t, said, noChanges, "User:stays")
+
+	for _, command := range regexp.MustCompile(`barnabas (acls --remove .*) --bootstrap-server`).FindAllStringSubmatch(said, -1) {
+		c.Run(command[1])
+	}
+	c.Succeeds("apply --check "+next, noChanges)
+	fixture.Lacks(t, c.Succeeds("acls --list", "User:stays"), "User:left", "User:removed")
 }
 
 func TestABrokerThatWouldIgnoreATeamGetsNone(t *testing.T) {
