@@ -121,6 +121,9 @@ func (b *Broker) describeShareOffset(ctx context.Context, topic string, k delive
 	if p.StartOffset, p.LeaderEpoch = s.Start, s.LeaderEpoch; s.Start < 0 {
 		return
 	}
+	s.BehindFailed.NoTopic = b.GroupConfigs.Of(k.Group).KeepsFailed
+	s.BehindFailed.AddTo(&p.UnknownTags)
+
 	if end, ok := b.Shares.HighWatermark(ctx, wire.TopicPartition{Topic: topic, Partition: k.Partition}); ok {
 		p.Lag = share.Position{Start: s.Start, Complete: s.Complete}.Lag(end)
 	}

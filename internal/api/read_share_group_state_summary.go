@@ -31,6 +31,7 @@ func handleReadShareGroupStateSummary(b *Broker, q *Request) {
 				result := apply(op)
 				out := kmsg.ReadShareGroupStateSummaryResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(result.Code), ErrorMessage: text(result.Message)}
 				out.StateEpoch, out.LeaderEpoch, out.StartOffset, out.DeliveryCompleteCount = result.StateEpoch, result.LeaderEpoch, result.Start, result.Complete
+				result.BehindFailed.AddTo(&out.UnknownTags)
 				topic.Partitions = append(topic.Partitions, out)
 			}
 			r.Topics = append(r.Topics, topic)

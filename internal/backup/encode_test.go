@@ -13,7 +13,7 @@ func withOffsets(groups int) *snapshot {
 	s.Topics["empty"] = &topic{Name: "empty"}
 	for g := range groups {
 		for p := range int32(10) {
-			s.Topics["t"].Offsets = append(s.Topics["t"].Offsets, groupOffset{group{fmt.Sprint("group-", g), consumerGroup}, p, 1, ""})
+			s.Topics["t"].Offsets = append(s.Topics["t"].Offsets, groupOffset{group: group{fmt.Sprint("group-", g), consumerGroup}, Partition: p, Offset: 1})
 		}
 	}
 	return s
@@ -42,7 +42,7 @@ func TestSnapshotEncodesOnlyTheOffsetsThatChanged(t *testing.T) {
 		return all
 	})
 	change("a new first group", func(all []groupOffset) []groupOffset {
-		return slices.Insert(all, 0, groupOffset{group{`"quoted"`, shareGroup}, 0, 7, "metadata"})
+		return slices.Insert(all, 0, groupOffset{group{`"quoted"`, shareGroup}, 0, 7, "metadata", 3})
 	})
 	change("the first block is gone", func(all []groupOffset) []groupOffset { return all[blockLength(all):] })
 }

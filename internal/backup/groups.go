@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/coordinator/share"
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/protocol/topicname"
@@ -51,7 +52,7 @@ func joinOffsets(ofConsumers cut.TopicOffsets, others, previous []groupOffset) [
 	each := func(visit func(groupOffset)) {
 		for _, list := range ofConsumers {
 			for _, o := range list {
-				visit(groupOffset{group{o.Group, consumerGroup}, o.Partition, o.Offset, o.Metadata})
+				visit(groupOffset{group: group{o.Group, consumerGroup}, Partition: o.Partition, Offset: o.Offset, Metadata: o.Metadata})
 			}
 		}
 		for _, o := range others {
@@ -203,7 +204,7 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 		err = wire.Code(response.ErrorCode).Err()
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
-				add(t.Topic, p.ErrorCode, groupOffset{g, p.Partition, p.Offset, *cmp.Or(p.Metadata, new(""))})
+				add(t.Topic, p.ErrorCode, groupOffset{group: g, Partition: p.Partition, Offset: p.Offset, Metadata: *cmp.Or(p.Metadata, new(""))})
 			}
 		}
 	case *kmsg.DescribeShareGroupOffsetsResponse:
@@ -211,7 +212,11 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 			err = wire.Code(described.ErrorCode).Err()
 			for _, t := range described.Topics {
 				for _, p := range t.Partitions {
-					add(t.Topic, p.ErrorCode, groupOffset{g, p.Partition, p.StartOffset, ""})
+					o := groupOffset{group: g, Partition: p.Partition, Offset: p.StartOffset}
+					if behind := share.BehindFailedIn(&p.UnknownTags); behind.NoTopic {
+						o.BehindFailed = behind.Finished
+					}
+					add(t.Topic, p.ErrorCode, o)
 				}
 			}
 		}
@@ -236,7 +241,7 @@ func (r *round) readZooKeeperGroups(ctx context.Context, read *groupReading) {
 		index, indexErr := znode.ParsePartition(parts[5])
 		offset, err := znode.DecodeConsumerOffset(data)
 		if err == nil && indexErr == nil && !read.stale[g] {
-			read.offsets[topic] = append(read.offsets[topic], groupOffset{g, index, offset, ""})
+			read.offsets[topic] = append(read.offsets[topic], groupOffset{group: g, Partition: index, Offset: offset})
 		}
 	}
 }

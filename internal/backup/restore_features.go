@@ -11,10 +11,11 @@ import (
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/zk/znode"
 )
 
-// This file finds the ACLs and delays of a snapshot that would have no effect after its restore.
+// This file finds the ACLs, delays and finished jobs of a snapshot that would have no effect after its restore.
 
 // ErrNoAuthorizer rejects the restore of a backup with ACLs into a cluster that would not enforce them.
 var ErrNoAuthorizer = errors.New("the backup has ACLs, but this cluster has no authorizer, so every client could read the restored records; " +
@@ -79,4 +80,26 @@ func (r *restorer) delayWarnings(ctx context.Context, c *contents) ([]string, er
 	}
 	return appendNamed(nil, "these share groups had a delay and have none here, so their waiting jobs would run at once; "+
 		"before their workers start, restore any dead-letter topic that you need, and then set it with `share-groups create`", lacking), nil
+}
+
+// finishedJobWarnings names the share groups that get an offset from before jobs that they have finished.
+func (c *contents) finishedJobWarnings() []string {
+	finished := map[string]int64{}
+	for name, id := range c.ids {
+		if t := c.Topics[id]; t.Name == name { // a topic under another name gets no offsets
+			for _, o := range t.Offsets {
+				if o.BehindFailed > 0 {
+					finished[o.Name] += int64(o.BehindFailed)
+				}
+			}
+		}
+	}
+
+	var groups []string
+	for name, count := range finished {
+		groups = append(groups, fmt.Sprintf("%s (up to %s)", name, prose.Count(count, "finished job")))
+	}
+	return appendNamed(nil, "these share groups run finished jobs again, because a failed job waited for a dead-letter topic; "+
+		"give them one with `share-groups create` if the original cluster still runs, and restore a later snapshot, "+
+		"or move them past those jobs with `share-groups reset-offsets` before their workers start", groups)
 }

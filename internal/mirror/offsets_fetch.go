@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	sharestate "barnabas/internal/coordinator/share"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -47,6 +48,11 @@ func FetchOffsets(ctx context.Context, send command.Sender, group string,
 			for _, t := range g.Topics {
 				for _, p := range t.Partitions {
 					add(t.Topic, p.Partition, p.StartOffset, nil, -1, p.ErrorCode)
+					tp := wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+					if o, added := offsets[tp]; added {
+						o.BehindFailed = sharestate.BehindFailedIn(&p.UnknownTags)
+						offsets[tp] = o
+					}
 				}
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 )
 
 // sample is what must not change at the source before a promotion.
@@ -96,7 +97,12 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		return "", fmt.Errorf("promote changed nothing: %w", err)
 	}
 
-	obstacles := r.findIncomplete(ctx, f, topics, pattern)
+	awaitedLetters, err := f.checkFailedJobs(topics)
+	if err != nil {
+		return "", fmt.Errorf("promote changed nothing: %w", err)
+	}
+
+	obstacles := append(r.findIncomplete(ctx, f, topics, pattern), awaitedLetters...)
 	if !r.link.Once { // a restore leaves existing topics and groups as they are
 		obstacles = slices.Concat(f.findSkipped(pattern), f.findUnread(topics), obstacles)
 		if f.offsets.queue.Current() {
@@ -203,6 +209,31 @@ func (r *runner) checkPromotable(f *findings, topics []string, pattern string) e
 	}
 	return fmt.Errorf("the topics were deleted at the source (%s); keep their copies and end the link with "+
 		"`barnabas mirror failover --latest --name %s --bootstrap-server HOST:PORT`", joinSome(deleted), problem.Quote(r.link.Name))
+}
+
+// checkFailedJobs looks for share groups that would run finished jobs of the topics again, because a failed one holds
+// their start offset back. That is an obstacle while its letter is being written, and an error if it has no topic.
+func (f *findings) checkFailedJobs(topics []string) (obstacles []string, err error) {
+	var withoutTopic []string
+	for _, g := range f.groups {
+		for _, topic := range slices.Sorted(maps.Keys(g.BehindFailed)) {
+			behind := g.BehindFailed[topic]
+			text := fmt.Sprintf("share group %s would run up to %s of %s again", g.Name, prose.Count(behind.Finished, "finished job"), topic)
+			switch {
+			case !slices.Contains(topics, topic):
+			case behind.NoTopic:
+				withoutTopic = append(withoutTopic, text)
+			default:
+				obstacles = append(obstacles, text+", until the source has written a dead letter")
+			}
+		}
+	}
+
+	if len(withoutTopic) > 0 {
+		return nil, fmt.Errorf("%s, because a failed job waits for a dead-letter topic; give the group one with "+
+			"`share-groups create` at the source, or accept that with `mirror failover --latest`", joinSome(withoutTopic))
+	}
+	return obstacles, nil
 }
 
 // without returns the names that are not among the sorted ones.

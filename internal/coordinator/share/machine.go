@@ -35,9 +35,10 @@ type Op struct {
 
 // Result is the response to an Op. Its ranges must not be modified.
 type Result struct {
-	Code    wire.Code
-	Message string
-	Rewound int64 // offsets that a Read has dropped from the state
+	Code         wire.Code
+	Message      string
+	Rewound      int64        // offsets that a Read has dropped from the state
+	BehindFailed BehindFailed // of a Summarize
 	delivery.Stored
 }
 
@@ -163,7 +164,8 @@ func (m *Machine) apply(op *Op, now time.Time, out *coordinator.Effects) Result 
 	case op.Kind == Summarize && s == nil:
 		return Result{Stored: delivery.Stored{Start: -1, Complete: -1}}
 	case op.Kind == Summarize:
-		return Result{Stored: delivery.Stored{StateEpoch: s.StateEpoch, LeaderEpoch: max(0, s.LeaderEpoch), Start: s.Start, Complete: s.Complete}}
+		summary := delivery.Stored{StateEpoch: s.StateEpoch, LeaderEpoch: max(0, s.LeaderEpoch), Start: s.Start, Complete: s.Complete}
+		return Result{Stored: summary, BehindFailed: s.behindFailed()}
 	case s == nil:
 		return Result{Code: wire.InvalidRequest, Message: "The share partition is not initialized."}
 	case op.LeaderEpoch < 0:
@@ -265,8 +267,7 @@ func (m *Machine) Positions() []Position {
 	all := make([]Position, 0, len(m.partitions))
 	for k, s := range m.partitions {
 		if s.Start >= 0 {
-			hasLetters := slices.ContainsFunc(s.Ranges, func(r delivery.Range) bool { return r.State == delivery.Archiving })
-			all = append(all, Position{k, s.Start, s.Complete, hasLetters})
+			all = append(all, Position{k, s.Start, s.Complete, s.hasLetters()})
 		}
 	}
 	return all

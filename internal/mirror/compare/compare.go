@@ -124,6 +124,7 @@ func Compare(in Input) []state.Omission {
 		c.topics()
 		c.records()
 		c.groups()
+		c.failedJobs()
 		c.groupConfigs()
 		c.schemas()
 		c.validation()

@@ -73,6 +73,7 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 			}
 			for _, o := range offsets {
 				g.Offsets = append(g.Offsets, o.Offset)
+				g.AddBehindFailed(o.Topic, o.BehindFailed)
 			}
 		})
 	}

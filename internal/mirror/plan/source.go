@@ -1,8 +1,10 @@
 package plan
 
 import (
+	"math"
 	"time"
 
+	"barnabas/internal/coordinator/share"
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/wire"
 )
@@ -29,6 +31,20 @@ type Group struct {
 	Name    string
 	Share   bool
 	Offsets []Offset
+	// BehindFailed has, by topic, the finished records that a copy of a share group would deliver again.
+	BehindFailed map[string]share.BehindFailed `json:"-"`
+}
+
+// AddBehindFailed adds the count of one of a topic's partitions.
+func (g *Group) AddBehindFailed(topic string, b share.BehindFailed) {
+	if b.Finished <= 0 {
+		return
+	}
+	if g.BehindFailed == nil {
+		g.BehindFailed = map[string]share.BehindFailed{}
+	}
+	b.Finished += min(g.BehindFailed[topic].Finished, math.MaxInt32-b.Finished)
+	g.BehindFailed[topic] = b
 }
 
 // Offset is a group's position in a partition.
@@ -41,7 +57,8 @@ type Offset struct {
 // Committed is an offset as a coordinator has it.
 type Committed struct {
 	Offset
-	LeaderEpoch int32
+	LeaderEpoch  int32
+	BehindFailed share.BehindFailed
 }
 
 // SourceCut is the response to cutCommand, whose request is the Content that the caller has.

@@ -84,6 +84,7 @@ func stateResult(response kmsg.Response) share.Result {
 			p := r.Topics[0].Partitions[0]
 			result.Code = wire.Code(p.ErrorCode)
 			result.Stored = delivery.Stored{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount}
+			result.BehindFailed = share.BehindFailedIn(&p.UnknownTags)
 		}
 	case *kmsg.ReadShareGroupStateResponse:
 		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {

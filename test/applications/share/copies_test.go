@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,4 +80,37 @@ func TestCopiesOfAQueueDeliverTheJobsOfAddedPartitions(t *testing.T) {
 		drain(c.User, "workers", waiting)
 		drain(c.User, "partial", waiting)
 	}
+}
+
+func TestNoCopyOfAQueueRepeatsFinishedJobsWithoutSayingSoFirst(t *testing.T) {
+	t.Parallel()
+	store := []string{"backup.storage.root=" + t.TempDir(), "backup.encryption.secret=0123456789abcdef"}
+	source := fixture.Start(t, 1, fixture.With(store...), fixture.With(quickLocks...))
+	source.CreateTopic("jobs", 1)
+	produce(t, source.Bootstrap, "jobs", 0, 0, 10)
+	configure(t, source.Bootstrap, "workers", longLock, noBackoff, "share.delivery.count.limit=2")
+	m := newMember(t, coordinatorOf(t, source.Bootstrap, "workers"), "workers", "a", "jobs").join()
+	expect(t, m.fetch(10), "0-9×1")
+	expect(t, m.acknowledge(acks(0, 0, release), acks(1, 9, accept)), "ok")
+	expect(t, m.fetch(10), "0-0×2")
+	expect(t, m.acknowledgeAt(-1, false, acks(0, 0, release)), "ok")
+	m.heartbeat(-1)
+	const count, wayOut = "up to 9 finished jobs", "share-groups create"
+
+	source.Run("backup now")
+	restored := fixture.Start(t, 1, fixture.With(quickLocks...))
+	restore := "restore --from " + fixture.PropertiesFile(t, store...)
+	restored.Succeeds(restore+" --dry-run", count, wayOut)
+	if said := restored.Succeeds(restore); strings.Count(said, count) != 2 {
+		t.Errorf("restore said:\n%s\nwant %q before it begins, and in its report", said, count)
+	}
+
+	standby := fixture.Start(t, 1, fixture.With(quickLocks...))
+	standby.Run("mirror create --name planned --topics jobs --source " + source.Bootstrap)
+	standby.Await("mirror failover --name planned --dry-run", count, wayOut)
+	standby.Fails("mirror promote --name planned", "changed nothing", count, wayOut)
+
+	source.Run("share-groups create workers --topic jobs")
+	fixture.Lacks(t, standby.Run("mirror promote --name planned"), "finished jobs of jobs again;")
+	standby.Succeeds("share-groups describe workers --output json", `"startOffset":10`)
 }
