@@ -44,7 +44,11 @@ const (
 	pendingUpload      = -6 // since version 11
 )
 
-const consumerReplica = -1
+// The replica ids of senders that are no followers.
+const (
+	consumerReplica  = -1
+	observingReplica = -2 // Kafka's DEBUGGING_REPLICA_ID
+)
 
 // listing is one ListOffsets request in progress.
 type listing struct {
@@ -294,6 +298,13 @@ func (l *listing) find(ctx context.Context, p *replica.Partition, name []byte, i
 		return storage.TimestampOffset{Timestamp: -1, Offset: last, LeaderEpoch: view.LeaderEpoch}, lagging
 	case tiered != nil && !follows && timestamp != earliestLocal:
 		at, found, err = findTiered(ctx, tiered, timestamp)
+	case timestamp == earliestOffset && l.replica == observingReplica && l.q.Version < 4:
+		// Another broker's scrape asks this, which must not load an idle log. These versions need no leader epoch.
+		stats, ok := log.Stats()
+		if !ok {
+			return none, wire.KafkaStorageError
+		}
+		return storage.TimestampOffset{Timestamp: -1, Offset: stats.StartOffset, LeaderEpoch: -1}, wire.None
 	case timestamp == earliestOffset, timestamp == earliestLocal:
 		start := log.StartOffset()
 		if l.replica == consumerReplica && log.StartMayRise() { // a consumer that fetched from it would be reset

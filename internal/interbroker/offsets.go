@@ -25,17 +25,18 @@ func (c *Client) NewOffsetReader() *OffsetReader {
 // HighWatermarks sends one ListOffsets request to each leader, in parallel. The
 // result lacks the partitions that failed or were outstanding when ctx ended.
 func (r *OffsetReader) HighWatermarks(ctx context.Context, byLeader map[int32][]wire.TopicPartition) map[wire.TopicPartition]int64 {
-	const latest = -1
-	return r.list(ctx, byLeader, latest)
+	const consumer, latest = -1, -1
+	return r.list(ctx, byLeader, consumer, latest)
 }
 
 // StartOffsets is HighWatermarks for the log start offsets.
 func (r *OffsetReader) StartOffsets(ctx context.Context, byLeader map[int32][]wire.TopicPartition) map[wire.TopicPartition]int64 {
-	const earliest = -2
-	return r.list(ctx, byLeader, earliest)
+	const observer, earliest = -2, -2 // a leader loads no idle log for this replica id
+	return r.list(ctx, byLeader, observer, earliest)
 }
 
-func (r *OffsetReader) list(ctx context.Context, byLeader map[int32][]wire.TopicPartition, timestamp int64) map[wire.TopicPartition]int64 {
+func (r *OffsetReader) list(ctx context.Context, byLeader map[int32][]wire.TopicPartition,
+	replicaID int32, timestamp int64) map[wire.TopicPartition]int64 {
 	results := make(chan map[wire.TopicPartition]int64)
 	for leader, partitions := range byLeader {
 		conn := r.conns[leader]
@@ -44,7 +45,7 @@ func (r *OffsetReader) list(ctx context.Context, byLeader map[int32][]wire.Topic
 			r.conns[leader] = conn
 		}
 		conn.Eager() // the caller's pace is the backoff
-		go func() { results <- listOffsets(ctx, conn, partitions, timestamp) }()
+		go func() { results <- listOffsets(ctx, conn, partitions, replicaID, timestamp) }()
 	}
 	all := map[wire.TopicPartition]int64{}
 	for range byLeader {
@@ -53,13 +54,13 @@ func (r *OffsetReader) list(ctx context.Context, byLeader map[int32][]wire.Topic
 	return all
 }
 
-func listOffsets(ctx context.Context, conn *peer.Conn, partitions []wire.TopicPartition, timestamp int64) map[wire.TopicPartition]int64 {
-	const consumer = -1
+func listOffsets(ctx context.Context, conn *peer.Conn, partitions []wire.TopicPartition,
+	replicaID int32, timestamp int64) map[wire.TopicPartition]int64 {
 	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	for _, tp := range partitions {
 		byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.ListOffsetsRequestTopicPartition{Partition: tp.Partition, Timestamp: timestamp})
 	}
-	request := &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: consumer}
+	request := &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: replicaID}
 	for topic, list := range byTopic {
 		request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: list})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/stats"
@@ -121,13 +122,13 @@ func (s *scrape) consumerLag(groups []group.Stats) {
 	extendSubscriptions(groups, s.now)
 	limit := s.Config.Load().Int("metrics.consumer.lag.max.entries")
 	entries, omitted := selectEntries(groups, limit, func(topic string) bool { return s.Metadata.Topic(topic) != nil })
-	ends, unknown := s.highWatermarks(entries)
+	logs, unknown := s.logBounds(entries)
 	for i := range entries {
 		e := &entries[i]
 		for _, c := range e.committed {
 			e.offset += max(0, c.Offset)
-			if end, ok := ends[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]; ok && c.Offset >= 0 {
-				lag := max(0, end-c.Offset)
+			if log, ok := logs[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]; ok && c.Offset >= 0 {
+				lag := log.lag(c.Offset)
 				e.known, e.lag, e.maxLag = true, e.lag+lag, max(e.maxLag, lag)
 			}
 		}
@@ -147,7 +148,7 @@ func (s *scrape) consumerLag(groups []group.Stats) {
 
 	lengths := s.uncommittedBacklog(entries)
 	for i := range entries {
-		s.addBacklogs(&entries[i], ends, lengths)
+		s.addBacklogs(&entries[i], logs, lengths)
 	}
 	s.lagSeconds(entries, "barnabas_consumer_group_lag_seconds", "barnabas_consumer_group_lagging_records")
 
@@ -162,28 +163,73 @@ func (s *scrape) consumerLag(groups []group.Stats) {
 	}
 }
 
-// highWatermarks asks the leaders. If one does not respond, a local follower's
-// high watermark, which is a lower bound, takes its place.
-func (s *scrape) highWatermarks(entries []lagEntry) (ends map[wire.TopicPartition]int64, unknown int) {
-	ends = map[wire.TopicPartition]int64{}
-	wanted, remote := map[wire.TopicPartition]bool{}, map[int32][]wire.TopicPartition{}
+// bounds are a log's start offset, which is 0 if it is unknown, and its high watermark.
+type bounds struct{ start, end int64 }
+
+// lag returns the records that a group at an offset has yet to read.
+func (b bounds) lag(offset int64) int64 {
+	return recordage.ExistingLag(max(0, b.end-offset), b.start, b.end)
+}
+
+// logBounds asks the leaders. If one does not respond, a local follower's log takes its place,
+// whose high watermark is a lower bound.
+func (s *scrape) logBounds(entries []lagEntry) (logs map[wire.TopicPartition]bounds, unknown int) {
+	lowest := map[wire.TopicPartition]int64{}
 	for _, e := range entries {
 		for _, c := range e.committed {
-			wanted[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}] = true
+			tp := wire.TopicPartition{Topic: e.topic, Partition: c.Partition}
+			if offset, seen := lowest[tp]; !seen || c.Offset < offset {
+				lowest[tp] = c.Offset
+			}
 		}
 	}
-	for tp := range wanted {
+
+	logs = map[wire.TopicPartition]bounds{}
+	remote := map[int32][]wire.TopicPartition{}
+	for tp, offset := range lowest {
 		if local := s.Replicas.Partition(tp); local != nil {
 			if role := local.View().Role; role == replica.Leader || role == replica.Follower {
-				ends[tp] = local.HighWatermark()
+				logs[tp] = localBounds(local, offset)
 			}
 		}
 		if p := s.Metadata.Partition(tp.Topic, tp.Partition); p != nil && p.Leader >= 0 && p.Leader != s.ID {
 			remote[p.Leader] = append(remote[p.Leader], tp)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout)
 	defer cancel()
-	maps.Copy(ends, s.offsets.HighWatermarks(ctx, remote))
-	return ends, len(wanted) - len(ends)
+	ends := s.offsets.HighWatermarks(ctx, remote)
+
+	// The start matters only where a group is behind, and a leader that was silent is not asked again.
+	behind := map[int32][]wire.TopicPartition{}
+	for leader, partitions := range remote {
+		for _, tp := range partitions {
+			if end, responded := ends[tp]; responded && lowest[tp] < end {
+				behind[leader] = append(behind[leader], tp)
+			}
+		}
+	}
+	ctx, cancel = context.WithTimeout(context.Background(), componentTimeout/4)
+	defer cancel()
+	starts := s.offsets.StartOffsets(ctx, behind)
+
+	for tp, end := range ends {
+		logs[tp] = bounds{start: cmp.Or(starts[tp], logs[tp].start), end: end}
+	}
+	return logs, len(lowest) - len(logs)
+}
+
+// localBounds loads no idle log, unless it is tiered and the lowest offset of a group is behind.
+func localBounds(p *replica.Partition, lowest int64) bounds {
+	b, log := bounds{end: p.HighWatermark()}, p.Log()
+	switch {
+	case log == nil || lowest >= b.end:
+	case log.Config().RemoteStorage:
+		b.start = p.Records().StartOffset()
+	default:
+		stats, _ := log.Stats() // a log that has failed leaves the start unknown
+		b.start = stats.StartOffset
+	}
+	return b
 }

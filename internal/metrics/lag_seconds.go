@@ -17,12 +17,12 @@ type backlog struct {
 
 // addBacklogs sets the backlogs of a consumer group's entry, from the partitions' high watermarks
 // and the lengths of the logs without a commit.
-func (s *scrape) addBacklogs(e *lagEntry, ends, lengths map[wire.TopicPartition]int64) {
+func (s *scrape) addBacklogs(e *lagEntry, logs map[wire.TopicPartition]bounds, lengths map[wire.TopicPartition]int64) {
 	for _, c := range e.committed {
 		if c.Offset >= 0 {
-			end, counted := ends[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]
+			log, counted := logs[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]
 			from := recordage.Position{Topic: e.topic, Partition: c.Partition, Offset: c.Offset, Rough: e.members == 0}
-			e.backlogs = append(e.backlogs, backlog{from, max(0, end-c.Offset), counted})
+			e.backlogs = append(e.backlogs, backlog{from, log.lag(c.Offset), counted})
 		}
 	}
 	if !e.subscribed {

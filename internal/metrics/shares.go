@@ -74,12 +74,12 @@ func (s *scrape) shareLag() {
 		e.backlogs = append(e.backlogs, backlog{from: from})
 	}
 
-	ends, _ := s.highWatermarks(entries)
+	logs, _ := s.logBounds(entries)
 	s.out.Gauge("barnabas_share_group_lag", "A share group's unfinished records in the partitions that this broker coordinates. Sum it over the brokers.")
 	for _, e := range entries {
 		for i, c := range e.committed {
-			if end, ok := ends[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]; ok {
-				e.backlogs[i].records = max(0, end-c.Offset)
+			if log, ok := logs[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]; ok {
+				e.backlogs[i].records = log.lag(c.Offset)
 				e.backlogs[i].counted = true
 				e.lag += e.backlogs[i].records
 				e.known = true

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -222,12 +223,13 @@ func (r *request) summarizeTogether(topic string, readers []*candidate) {
 // backlog returns the group's row for a partition. Without a commit, all records count as its lag.
 func (c *candidate) backlog(id partitionID, start, end int64) groups.Row {
 	row := groups.Row{Topic: id.topic, Partition: id.partition, Consumer: c.owners[id.partition]}
+	next := start
 	if o, listed := c.committed[id.partition]; listed && o.At >= 0 {
-		row.Current, start = &o.At, o.At
+		row.Current, next = &o.At, o.At
 	}
 
-	if start != unknown && end != unknown {
-		row.Lag = new(end - start)
+	if next != unknown && end != unknown {
+		row.Lag = new(recordage.ExistingLag(end-next, max(0, start), end))
 	}
 	return row
 }

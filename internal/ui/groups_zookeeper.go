@@ -52,6 +52,7 @@ func (r *request) describeZooKeeperGroup(name string) (groups.Report, error) {
 	if g.Rows, err = r.zooKeeperLag(name, positions); err != nil {
 		return g, err
 	}
+	groups.ExcludeDeleted(r.ctx, r.kafka, &g)
 	g.State = "Empty"
 	for _, id := range members {
 		m := groups.Member{ID: id, Assigned: map[string][]int32{}}

@@ -55,7 +55,7 @@ func TestLagIsExplainedAndOffsetsAreReset(t *testing.T) {
 	fixture.Contains(t, c.Output("why billing"), "use --group billing")
 	c.Run(reset + "--by-duration 90m --execute")
 	c.DeleteRecords("orders", 1, 1)
-	fixture.Contains(t, c.Run(why), "backlog of 5", "no members", "orders-1: retention")
+	fixture.Contains(t, c.Run(why), "backlog of 4", "no members", "orders-1: retention")
 
 	member := c.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.ServerSideBalancer(),
 		kgo.DisableAutoCommit(), kgo.ClientID("worker"))

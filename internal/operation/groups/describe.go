@@ -25,6 +25,8 @@ type Row struct {
 	Consumer  string `json:"consumerId,omitempty"`
 	Host      string `json:"host,omitempty"`
 	Client    string `json:"clientId,omitempty"`
+
+	deleted int64 // the records after Current that no longer exist, which Lag leaves out
 }
 
 // Report is the state of a group.
@@ -340,10 +342,8 @@ func reportLags(ctx context.Context, k *kgo.Client, reports ...*Report) error {
 
 	for i, r := range reports {
 		r.addRows(sets[i], committed[r.Group], ends)
-		totals := r.Totals()
-		r.LagByTopic = totals.ByTopic
-		r.TotalLag = &totals.All
 	}
+	ExcludeDeleted(ctx, k, reports...)
 	return nil
 }
 

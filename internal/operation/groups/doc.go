@@ -1,8 +1,8 @@
 // Package groups describes consumer, share and streams groups, explains their lag, and resets and
 // deletes their offsets, for the commands and the web UI.
 //
-// Lag is Kafka's measure, which only a partition with a commit has. The backlog adds all records
-// of the partitions without one.
+// As in Kafka, only a partition with a commit has a lag. Unlike Kafka's, it counts no record that has been
+// deleted. The backlog adds all records of the partitions without a commit.
 //
 // An [Impact] has what a reset or a deletion replaces, so that it can be undone.
 //

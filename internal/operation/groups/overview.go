@@ -16,28 +16,35 @@ func TotalLags(ctx context.Context, k *kgo.Client, names ...string) map[string]i
 	all := FetchProgress(ctx, k, names...)
 	var read []string
 	for _, progress := range all {
-		if !progress.IsShare {
-			read = append(read, progress.Topics()...)
-		}
+		read = append(read, progress.Topics()...)
 	}
-	ends := knownOffsets(ctx, k, knownTopics(ctx, k, read), topics.Latest)
+	metadata := knownTopics(ctx, k, read)
+	ends := knownOffsets(ctx, k, metadata, topics.Latest)
+	starts := knownOffsets(ctx, k, metadata, topics.Earliest)
 
 	lags := map[string]int64{}
 	for name, progress := range all {
-		if lag, known := progress.totalLag(ends); known {
+		if lag, known := progress.totalLag(starts, ends); known {
 			lags[name] = lag
 		}
 	}
 	return lags
 }
 
-func (p Progress) totalLag(ends kadm.ListedOffsets) (lag int64, known bool) {
+func (p Progress) totalLag(starts, ends kadm.ListedOffsets) (lag int64, known bool) {
 	committed := CommittedPartitions(p.Offsets)
-	switch {
-	case len(committed) == 0:
+	if len(committed) == 0 {
 		return 0, false
-	case p.IsShare:
-		return p.shareLag, p.shareLag != Unknown
+	}
+
+	if p.IsShare {
+		for tp, kafkaLag := range p.shareLags {
+			if kafkaLag == Unknown {
+				return 0, false
+			}
+			lag += existingLag(kafkaLag, tp.Topic, tp.Partition, starts, ends)
+		}
+		return lag, true
 	}
 
 	for topic, partitions := range committed {
@@ -45,7 +52,8 @@ func (p Progress) totalLag(ends kadm.ListedOffsets) (lag int64, known bool) {
 			if boundsError(topic, partition, ends) != nil {
 				return 0, false
 			}
-			lag += ends[topic][partition].Offset - p.Offsets[topic][partition].At
+			kafkaLag := ends[topic][partition].Offset - p.Offsets[topic][partition].At
+			lag += existingLag(kafkaLag, topic, partition, starts, ends)
 		}
 	}
 	return lag, true

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,7 +23,8 @@ type Progress struct {
 	// Err says why the offsets are unknown. A group that does not exist has none, and no error.
 	Err error
 
-	shareLag int64 // as the coordinator counts it, or Unknown
+	// shareLags has the lag of each partition as the coordinator counts it, or Unknown.
+	shareLags map[wire.TopicPartition]int64
 }
 
 // FetchProgress returns the offsets of each named group, with at most two requests to each
@@ -92,7 +94,7 @@ func fetchShareProgress(ctx context.Context, k *kgo.Client, names []string, all 
 }
 
 func shareProgress(g kmsg.DescribeShareGroupOffsetsResponseGroup) Progress {
-	progress := Progress{Group: g.GroupID, Offsets: kadm.OffsetResponses{}, IsShare: true}
+	progress := Progress{Group: g.GroupID, Offsets: kadm.OffsetResponses{}, IsShare: true, shareLags: map[wire.TopicPartition]int64{}}
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
 			err := kerr.ErrorForCode(p.ErrorCode)
@@ -101,11 +103,11 @@ func shareProgress(g kmsg.DescribeShareGroupOffsetsResponseGroup) Progress {
 			}
 			progress.Offsets.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: t.Topic, Partition: p.Partition, At: p.StartOffset}})
 
+			lag := max(0, p.Lag)
 			if err != nil || p.StartOffset >= 0 && p.Lag < 0 {
-				progress.shareLag = Unknown
-			} else if progress.shareLag != Unknown {
-				progress.shareLag += max(0, p.Lag)
+				lag = Unknown
 			}
+			progress.shareLags[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = lag
 		}
 	}
 	return progress

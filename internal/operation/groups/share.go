@@ -42,6 +42,8 @@ type ShareRow struct {
 	LeaderEpoch int32  `json:"leaderEpoch"`
 	Start       int64  `json:"startOffset"`
 	Lag         int64  `json:"lag"`
+
+	kafkaLag int64 // also counts the unfinished records that no longer exist
 }
 
 // CheckShareName fails if no share group can have this name, because the cluster serves none or a group of
@@ -92,7 +94,7 @@ func DescribeShare(ctx context.Context, k *kgo.Client, name string) (ShareReport
 	}
 
 	for _, o := range offsets[name].Offsets.Sorted() {
-		r.Offsets = append(r.Offsets, ShareRow{o.Topic, o.Partition, o.LeaderEpoch, o.StartOffset, o.Lag})
+		r.Offsets = append(r.Offsets, ShareRow{o.Topic, o.Partition, o.LeaderEpoch, o.StartOffset, o.Lag, o.Lag})
 		if o.Err != nil && o.StartOffset < 0 && !errors.Is(o.Err, kerr.UnknownTopicOrPartition) {
 			r.Unavailable = unknownOffset(name, o.Topic, o.Partition, o.Err)
 		}
@@ -102,6 +104,7 @@ func DescribeShare(ctx context.Context, k *kgo.Client, name string) (ShareReport
 			r.TotalLag += max(0, o.Lag)
 		}
 	}
+	r.excludeDeleted(ctx, k)
 	return r, nil
 }
 

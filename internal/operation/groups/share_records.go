@@ -185,8 +185,8 @@ func (r *ShareReport) countUnfinished(ctx context.Context, k *kgo.Client, settin
 		// A partition has no start offset and no lag until a member has fetched from it.
 		switch reset := settings.Text(ResetKey); {
 		case o.Start >= 0:
-			unfinished += o.Lag
-			deleted += max(0, o.Lag-stored)
+			unfinished += o.kafkaLag
+			deleted += max(0, o.kafkaLag-stored)
 		case reset == "earliest":
 			unfinished += stored
 		case reset != "latest":

@@ -20,6 +20,9 @@ func describeGroups(c *cli.Call, admin cluster) error {
 	if err != nil {
 		return err
 	}
+	for i := range reports {
+		keepKafkaLag(c, &reports[i])
+	}
 	if showsBacklog(c) {
 		groups.AddBacklogs(c.Context, admin.kafka, reports)
 	}
@@ -54,6 +57,7 @@ func describeConsumers(c *cli.Call, admin cluster, name string, kind groups.Kind
 		return description{}, missingGroup(c, admin, name)
 	}
 
+	keepKafkaLag(c, &r)
 	addBacklog(c, admin, &r)
 	return consumerDescription(c, r, kind), nil
 }
@@ -67,6 +71,13 @@ func consumerDescription(c *cli.Call, r groups.Report, kind groups.Kind) descrip
 		return nil
 	}
 	return description{consumerDocument{r, kind}, show}
+}
+
+// keepKafkaLag gives Kafka's script names Kafka's figure, which also counts the records that were deleted unread.
+func keepKafkaLag(c *cli.Call, report interface{ UseKafkaLag() }) {
+	if c.Script {
+		report.UseKafkaLag()
+	}
 }
 
 // showsBacklog reports whether the output has the backlog. Kafka's scripts show only the lag.
@@ -84,6 +95,10 @@ func addBacklog(c *cli.Call, admin cluster, r *groups.Report) {
 
 // noteBacklog reports the records that a group's lag leaves out.
 func noteBacklog(c *cli.Call, r groups.Report) {
+	if deleted := r.DeletedUnread(); deleted > 0 {
+		c.Notef("The lag of group '%s' leaves out %s that retention or a deletion has removed unread.", r.Group, cli.Counted(int(deleted), "record"))
+	}
+
 	const uncommitted = "Group '%s' has no commit in %s, with a backlog of %d."
 	partitions := cli.Counted(len(r.Uncommitted), "partition")
 	switch {

@@ -211,6 +211,8 @@ func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (repor
 		}
 	}
 	if admin.kafka != nil {
+		groups.ExcludeDeleted(ctx, admin.kafka, report)
+		keepKafkaLag(c, report)
 		addBacklog(c, admin, report)
 	}
 	return report, brokers, nil

@@ -229,7 +229,9 @@ func listShareGroups(c *cli.Call, admin cluster) error {
 func describeShareGroup(c *cli.Call, admin cluster, name string) (groups.ShareReport, error) {
 	ctx, cancel := shareTimeout(c)
 	defer cancel()
-	return groups.DescribeShare(ctx, admin.kafka, name)
+	r, err := groups.DescribeShare(ctx, admin.kafka, name)
+	keepKafkaLag(c, &r)
+	return r, err
 }
 
 func describeShareGroups(c *cli.Call, admin cluster, names []string) error {

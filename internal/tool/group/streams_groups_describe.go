@@ -58,6 +58,7 @@ func describeStreams(c *cli.Call, admin cluster, name string, kind groups.Kind) 
 	if document.Report, err = g.Report(c.Context, admin.kafka); err != nil {
 		return description{}, err
 	}
+	keepKafkaLag(c, &document.Report)
 
 	addBacklog(c, admin, &document.Report)
 	t.explainNotReady(g)
@@ -204,6 +205,7 @@ func (t streamsTool) printOffsets(g *groups.StreamsGroup) error {
 	for _, row := range r.Rows {
 		shown.Add(row.Topic, row.Partition)
 	}
+	keepKafkaLag(t.Call, &r)
 	r.AddBacklog(t.Context, t.admin.kafka)
 
 	var rows [][]any
