@@ -64,6 +64,10 @@ func (m *Manager) PauseProducers(ctx context.Context) (resume func()) {
 // readyForHandover reports whether a paused partition has acknowledged all that it can. ends holds the offsets
 // at which the logs ended once their admitted appends had: coordinators and acks=0 go on writing.
 func (p *Partition) readyForHandover(ends map[*Partition]int64) bool {
+	if p.undecided.Load() > 0 { // a follower that has left the ISR would never learn their result
+		return false
+	}
+
 	v := p.view.Load()
 	if !v.leadsFollowers() || len(v.Eligible) > 0 { // with the latter, the high watermark stands still
 		return true
@@ -100,8 +104,9 @@ func (p *Partition) hasLostFollowers(v *View) bool {
 }
 
 const (
-	// successorWait is how long a former leader waits for its successor's high watermark.
-	successorWait = 2 * time.Second
+	// successorWait is how long a former leader waits for its successor's high watermark. On a slow disk, its
+	// truncations alone take seconds. So this is the clients' request.timeout.ms, after which they have given up.
+	successorWait = 30 * time.Second
 	successorPoll = 10 * time.Millisecond
 )
 
@@ -115,10 +120,12 @@ func (p *Partition) FollowsInSync() bool {
 }
 
 // AwaitSuccessor reports whether the next leader commits the records below offset that this broker has appended as the
-// leader in an epoch. It returns false if they are truncated, or if that is not known soon.
+// leader in an epoch. It returns false if they are truncated, or if that is not known in time.
 func (p *Partition) AwaitSuccessor(ctx context.Context, epoch int32, offset int64) bool {
 	ctx, cancel := context.WithTimeout(ctx, successorWait)
 	defer cancel()
+	p.undecided.Add(1)
+	defer p.undecided.Add(-1)
 
 	for p.FollowsInSync() {
 		// The high watermark is read first. After a truncation it would pass other records at the same
