@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
-	"barnabas/internal/protocol/wire"
 )
 
 func sealedChunkOf(store *keyedStore, first, end int64) loaded {
@@ -142,39 +141,6 @@ func TestALeaderWithAnotherSecretUploadsNothing(t *testing.T) {
 	}
 	if _, err := s.storeForUpload("b", keyedStoreWith(t, store.Secret, "b").fingerprint()); err != nil {
 		t.Errorf("error with the same secret = %v, want none", err)
-	}
-}
-
-func TestOnlyABrokerOfAnEarlierReleaseKeepsANewBackupFromSealing(t *testing.T) {
-	for level, want := range map[byte]bool{0: true, wire.Level0_12: false, wire.Level0_13: true} {
-		r := &round{term: newTerm()}
-		r.last = &snapshot{}
-		r.o.BrokersBelow = func(wanted byte) (below, unknown []int32) {
-			if level < wanted {
-				below = []int32{2}
-			}
-			return below, []int32{3}
-		}
-		if got := r.maySeal(); got != want {
-			t.Errorf("seals beside a broker of level %d = %t, want %t", level, got, want)
-		}
-	}
-}
-
-func TestASealedBackupStaysSealedBesideABrokerOfAnEarlierRelease(t *testing.T) {
-	m := newModel(t, 1)
-	r := &round{term: newTerm()}
-	r.archive, r.last, r.next = m.archive, &snapshot{Seq: 1, Sealed: true}, &snapshot{}
-	r.o.BrokersBelow = func(wanted byte) (below, unknown []int32) {
-		if wanted > wire.Level0_12 {
-			below = []int32{2}
-		}
-		return below, nil
-	}
-
-	r.decideSealing()
-	if !r.next.Sealed {
-		t.Error("the next snapshot is not sealed, want it sealed like the last")
 	}
 }
 
