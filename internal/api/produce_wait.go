@@ -221,10 +221,10 @@ func (p *producing) awaitComparison(part *replica.Partition) {
 // The rejection that follows a handover names the new leader. An earlier one would use up the producer's retries.
 func (p *producing) awaitAdmission(part *replica.Partition) bool {
 	for {
-		answer := part.Admit()
+		admission := part.Admit()
 		limit := min(replica.MaxAppendDelay, timeoutOrDefault(p.timeout))
-		if answer != replica.Paused || time.Since(p.q.Received) >= limit {
-			return answer == replica.Admitted
+		if admission != replica.Paused || time.Since(p.q.Received) >= limit {
+			return admission == replica.Admitted
 		}
 		p.q.Conn.quota.exempt = true // waiting is not processing time
 		time.Sleep(comparisonPoll)

@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/sys/pacing"
 )
 
-// A leader that loses its role answers the waiting writes with NOT_LEADER_OR_FOLLOWER, although its successor may
+// A leader that loses its role fails the waiting writes with NOT_LEADER_OR_FOLLOWER, although its successor may
 // have them. A producer without idempotence then stores them twice. So a broker that is about to stop first
 // pauses its producers, and lets the followers copy what it has stored (invariant 23).
 //
@@ -18,10 +18,10 @@ import (
 // handoverPoll is how often a pause checks the high watermarks.
 const handoverPoll = time.Millisecond
 
-// Admission is a leader's answer to a producer that wants to append.
+// Admission is a leader's decision on a producer that wants to append.
 type Admission int8
 
-// The answers of [Partition.Admit].
+// The results of [Partition.Admit].
 const (
 	Admitted Admission = iota // the caller must call [Partition.EndAdmission] after its append
 	Paused                    // the leadership may be about to move; ask again
@@ -32,12 +32,12 @@ const (
 func (p *Partition) Admit() Admission {
 	// The count rises first, so that a pause either sees this append or is seen by it.
 	p.admitted.Add(1)
-	answer := Admission(p.m.admission.Load())
-	if answer == Admitted || !p.view.Load().leadsFollowers() {
+	admission := Admission(p.m.admission.Load())
+	if admission == Admitted || !p.view.Load().leadsFollowers() {
 		return Admitted
 	}
 	p.admitted.Add(-1)
-	return answer
+	return admission
 }
 
 // EndAdmission follows an append that was admitted.

@@ -121,7 +121,7 @@ func TestRemovedSafeguardsAreFound(t *testing.T) {
 func TestCleanStopsBesideSlowDisks(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), buildInstrumented(t), "-test.run=^TestCleanStopsDuplicateNothing$")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the instrumented build has failed: %v\n%s", err, out)
 	}
 }
 

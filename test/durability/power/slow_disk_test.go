@@ -107,9 +107,9 @@ func TestLargeBatchesThatAStopLeavesUnacknowledgedAreStoredOnce(t *testing.T) {
 
 	// franz-go has one request in flight until its first succeeds.
 	var clients []*kgo.Client
-	var refused failedConnections
+	var failures failedConnections
 	for range producers {
-		clients = append(clients, c.Client(kgo.WithHooks(&refused)))
+		clients = append(clients, c.Client(kgo.WithHooks(&failures)))
 		send(clients[len(clients)-1])
 	}
 	sending.Wait()
@@ -127,7 +127,7 @@ func TestLargeBatchesThatAStopLeavesUnacknowledgedAreStoredOnce(t *testing.T) {
 	})
 
 	n.Signal(syscall.SIGTERM)
-	real.Until(t, time.Minute, "a producer tries to connect again", func() bool { return refused.Load() > 0 })
+	real.Until(t, time.Minute, "a producer tries to connect again", func() bool { return failures.Load() > 0 })
 	tracer.Signal(syscall.SIGKILL)
 	<-n.Done()
 	c.Start(n)
