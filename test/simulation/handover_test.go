@@ -53,8 +53,12 @@ func (w *world) delayFsyncs(delay time.Duration) {
 
 func restartUnderPlainProducers(c *client, rng *random) error {
 	w := c.w
-	call[*kmsg.CreateTopicsResponse](c, w.tree.controller(), &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 3000,
-		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: unreplicatedTopic, NumPartitions: int32(len(w.machines)), ReplicationFactor: 1}}})
+	topic := kmsg.CreateTopicsRequestTopic{
+		Topic: unreplicatedTopic, NumPartitions: int32(len(w.machines)), ReplicationFactor: 1,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: new("-1")}},
+	}
+	create := &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 3000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	call[*kmsg.CreateTopicsResponse](c, w.tree.controller(), create)
 	wait(w.ctx, 2*time.Second)
 
 	var producers []*plainProducer
