@@ -148,6 +148,8 @@ func TestHelpFindsATaskByAWord(t *testing.T) {
 		"duckdb":              "docs/develop/data.md",
 		"export":              "docs/develop/data.md",
 		"cert":                "--renew",
+		"kube":                "similar words: kubernetes",
+		"rebal":               "similar words: rebalance",
 		"how do I":            overview,
 		"log-dirs describe":   "barnabas topics list -l --sort size",
 		"acls add":            "Group:",

@@ -81,6 +81,20 @@ func Unknown(words ...string) (unknown []string) {
 	return unknown
 }
 
+// Resembling returns the words of the tasks that begin as some do, as "kubernetes" does for "kube".
+func Resembling(limit int, words ...string) (found []string) {
+	terms := termsOf(words)
+	for _, task := range Tasks {
+		for _, own := range split(task.Words + " " + task.Phrase) {
+			resembles := func(term string) bool { return Task{Words: own}.weigh(term) > 0 }
+			if len(found) < limit && !slices.Contains(found, own) && slices.ContainsFunc(terms, resembles) {
+				found = append(found, own)
+			}
+		}
+	}
+	return found
+}
+
 // Lists reports whether a word, in the singular or plural, is among the task's Words.
 func (t Task) Lists(word string) bool {
 	singular := func(word string) string { return strings.TrimSuffix(withoutPunctuation(word), "s") }
