@@ -147,6 +147,18 @@ func TestCSVInputResumesAfterARowThatDoesNotFitItsSchema(t *testing.T) {
 	c.Succeeds("consume orders -o csv --columns id,amont", `no record has the field "amont"`)
 }
 
+func TestProduceSaysWhichLineItTakesAsTheHeader(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t)
+	c.CreateTopic("people", 1)
+
+	const file = "\nAnn,Rome\nBo,Oslo\n"
+	_, stderr := piped(t, c.User, "produce people --input csv", file, 0)
+	fixture.Contains(t, stderr, `Line 2 is taken as the header, with the columns "Ann", "Rome".`)
+	_, stderr = piped(t, c.User, "produce people --input csv --header-line 0 --column-names name,city", file, 0)
+	fixture.Lacks(t, stderr, "header")
+}
+
 func TestARowOfTotalsGetsAWarning(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

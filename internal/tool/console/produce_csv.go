@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,6 +32,13 @@ func (s *sender) sendTable() error {
 	rows, err := newRowEncoder(c.Args, table, s.reader)
 	if err != nil {
 		return err
+	}
+	if options.Names == nil { // a title or a row of text can pass for a header, and only the user can tell
+		var quoted []string
+		for _, column := range rows.columns {
+			quoted = append(quoted, strconv.Quote(column.name))
+		}
+		c.Notef("Line %d is taken as the header, with the columns %s.", table.HeaderLine, strings.Join(quoted, ", "))
 	}
 	if table.Doubt != "" && !c.Args.Has(linesOption.Name) {
 		c.Warnf("%s", table.Doubt)

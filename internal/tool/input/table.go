@@ -32,14 +32,15 @@ type Table struct {
 	// Names has a name for each cell of a row. It is empty for a column that holds no data.
 	Names     []string
 	Separator rune
+	// HeaderLine is 0 if the file has no header.
+	HeaderLine int64
 	// Doubt, if set, names one of the first rows that fits the header, but may be no data.
 	Doubt string
 
-	options    TableOptions
-	rows       *rowScanner
-	ahead      []RawRow // scanned, and yet to be returned
-	headerLine int64
-	header     []string // as the file has it, and sorted
+	options TableOptions
+	rows    *rowScanner
+	ahead   []RawRow // scanned, and yet to be returned
+	header  []string // as the file has it, and sorted
 
 	parser   *csv.Reader
 	unparsed bytes.Buffer  // the parser's input, one row at a time
@@ -87,6 +88,11 @@ func (t *Table) lookForTitle() error {
 		if err == nil {
 			rows = append(rows, parsedRow{row.First, slices.Clone(cells)})
 		}
+	}
+
+	// A spreadsheet pads a title to the table's width. This holds even if no further row has arrived.
+	if len(t.header) > 1 && t.header[len(t.header)-2] == "" { // the empty names are sorted first
+		return fmt.Errorf("line %d may be %w, because only one of its cells has text; %s", t.HeaderLine, errTitle, headerAdvice)
 	}
 
 	// Data can look the same, so this is no error.
@@ -218,7 +224,7 @@ func (t *Table) readNames(first RawRow) error {
 		first.text = bytes.Clone(first.text)
 		t.ahead = append(t.ahead, first)
 	} else {
-		t.headerLine, t.header = first.First, slices.Sorted(slices.Values(t.Names))
+		t.HeaderLine, t.header = first.First, slices.Sorted(slices.Values(t.Names))
 	}
 
 	isAssumed := t.options.HeaderLine == 0
@@ -278,8 +284,8 @@ func (t *Table) Cells(row RawRow) ([]string, error) {
 			return nil, t.mismatch(row, fmt.Sprintf("has a %q, but the header has one column", found[0]),
 				fmt.Sprintf("If it is one cell, name another separator, as in --column-separator %q", other))
 		}
-		if isAssumed && isEmpty && row.First == t.headerLine+1 {
-			return nil, fmt.Errorf("line %d may be %w, because it has one cell and an empty line follows; %s", t.headerLine, errTitle, headerAdvice)
+		if isAssumed && isEmpty && row.First == t.HeaderLine+1 {
+			return nil, fmt.Errorf("line %d may be %w, because it has one cell and an empty line follows; %s", t.HeaderLine, errTitle, headerAdvice)
 		}
 	}
 
@@ -309,13 +315,13 @@ func (t *Table) mismatch(row RawRow, problem, remedy string) error {
 		return fmt.Errorf("line %d %s. %s", row.First, problem, remedy)
 	}
 	return fmt.Errorf("line %d %s. If line %d is %w, give the header's number, as in --header-line %d. %s",
-		row.First, problem, t.headerLine, errTitle, row.First, remedy)
+		row.First, problem, t.HeaderLine, errTitle, row.First, remedy)
 }
 
 func (t *Table) shortRow(row RawRow, cells int) error {
 	advice := ""
 	if t.options.HeaderLine == 0 && row.First <= titleLines {
-		advice = fmt.Sprintf(". If line %d is a title, give the header's number with --header-line", t.headerLine)
+		advice = fmt.Sprintf(". If line %d is a title, give the header's number with --header-line", t.HeaderLine)
 	}
 	return fmt.Errorf("line %d has only %d of the %d cells; the row is cut short, or a cell with a line break lacks its quotes%s",
 		row.First, cells, len(t.Names), advice)

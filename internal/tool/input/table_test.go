@@ -48,6 +48,7 @@ func TestATableReadsAsItWasMeant(t *testing.T) {
 		{"empty rows and columns", "\n;;\na;b;\n1;;\n;;\n  \n\x1a", TableOptions{}, "4-4:a=1,b="},
 		{"a line for Excel", "sep=;\na,b;c\n1;2\n", TableOptions{}, "3-3:a,b=1,c=2"},
 		{"one column", "a\n\"1,5\"\na\n", TableOptions{}, "2-2:a=1,5 3-3:a=a"},
+		{"one column and an empty one", "a,\n1,\n", TableOptions{HeaderLine: 1}, "2-2:a=1"},
 		{"years as names", "city,2025\nRome,1\n", TableOptions{}, "2-2:city=Rome,2025=1"},
 		{"a title with a quote", "5\" disks\n\na,b\n1,2\n", TableOptions{HeaderLine: 3}, "4-4:a=1,b=2"},
 		{"a given separator", "a,b;c\n1;2\n", TableOptions{Separator: ';'}, "2-2:a,b=1,c=2"},
@@ -91,6 +92,21 @@ func TestATableInDoubtFailsBeforeItsFirstRow(t *testing.T) {
 		rows, err := readTable(strings.NewReader(c.file), TableOptions{})
 		if err == nil || !strings.Contains(err.Error(), c.want) || len(rows) > 0 {
 			t.Errorf("%s: rows = %q and error = %v, want no row and an error with %q", c.name, rows, err, c.want)
+		}
+	}
+}
+
+func TestAPaddedTitleFailsHoweverTheInputArrives(t *testing.T) {
+	for _, file := range []string{
+		"Report,,\nby Ann,,\na,b,c\n1,2,3\n",
+		";Report;\r;by Ann;\ra;b;c\r",
+		"Report\t\nname\t\nAnn\t\n",
+		"Report,\n" + strings.Repeat("a remark,\n", titleLines) + "a,b\n1,2\n",
+	} {
+		for _, in := range []io.Reader{strings.NewReader(file), iotest.OneByteReader(strings.NewReader(file))} {
+			if rows, err := readTable(in, TableOptions{}); !errors.Is(err, errTitle) || len(rows) > 0 {
+				t.Errorf("%q: rows = %q and error = %v, want no row and the error for a title", file, rows, err)
+			}
 		}
 	}
 }
