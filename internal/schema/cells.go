@@ -12,7 +12,6 @@ import (
 )
 
 // Column converts the cells of a table's column to the JSON that [Schema.Encode] takes for one field.
-// It belongs to one goroutine, and learns the decimal mark from the cells.
 type Column struct {
 	// Field is the name of the field, which may differ from the column's in case.
 	Field string
@@ -152,10 +151,7 @@ func (c *Column) checkMark(cell string, mark byte) error {
 		return fmt.Errorf("%s seems to have a thousands separator; save the numbers without one", brief(cell))
 	case isWhole && roundedBySpreadsheet.MatchString(cell):
 		return fmt.Errorf("%s has lost digits in a spreadsheet; format the column as text, and save it again", brief(cell))
-	case mark == c.DecimalMark:
-		return nil
-	case c.DecimalMark == 0 && mark == '.' && !mayHaveThousands.MatchString(cell):
-		c.DecimalMark = mark
+	case mark == c.DecimalMark, c.DecimalMark == 0 && mark == '.' && !mayHaveThousands.MatchString(cell):
 		return nil
 	}
 	return fmt.Errorf("%s may be a fraction or have a thousands separator, so %w", brief(cell), ErrDecimalMark)

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -93,5 +94,15 @@ func TestASchemasTypesConvertCells(t *testing.T) {
 				t.Errorf("%s: %q in %s = %s (%v), want an error with %q", name, c.cell, c.column, got, err, c.wantError)
 			}
 		}
+	}
+}
+
+func TestAnEarlierCellDoesNotSettleTheDecimalMark(t *testing.T) {
+	column := &Column{cellType: cellType{types: typeNumber}}
+	if _, err := column.Append(nil, "1.5"); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := column.Append(nil, "1.234"); !errors.Is(err, ErrDecimalMark) {
+		t.Errorf("1.234 after 1.5 = %s (%v), want the error for the decimal mark", got, err)
 	}
 }

@@ -182,7 +182,7 @@ func (t *Table) chooseSeparator(header RawRow) error {
 	switch {
 	case t.Separator != 0:
 	case len(found) > 1:
-		return fmt.Errorf("the header in line %d has both %q and %q; say which separates the columns, as in --column-separator %[3]q. "+
+		return fmt.Errorf("the header in line %d has both %q and %q; say which separates the columns, with --column-separator %[2]q or %[3]q. "+
 			"If that line is a title, give the header's number with --header-line", header.First, found[0], found[1])
 	case len(found) == 1:
 		t.Separator = found[0]

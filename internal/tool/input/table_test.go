@@ -76,7 +76,7 @@ func TestATableInDoubtFailsBeforeItsFirstRow(t *testing.T) {
 		{"no header", "1,Ann\n2,Bo\n", "--header-line 0"},
 		{"a repeated column", "a,b,a \n1,2,3\n", "--column-names"},
 		{"a column without a name", ",a\n0,1\n", "--column-names"},
-		{"two separators", "a,b;c\n1,2;3\n", "--column-separator"},
+		{"two separators", "a,b;c\n1,2;3\n", "--column-separator ',' or ';'"},
 		{"one column with a decimal comma", "a\n1,5\n", "--column-separator ';'"},
 		{"a separator without quotes", "a,b\n1,5,\n", "needs quotes"},
 		{"a short row", "a,b\n1\n", "line 2 has only 1 of the 2 cells"},
