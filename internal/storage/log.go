@@ -114,10 +114,9 @@ type Log struct {
 		busy          bool      // appends are blocked while mu is released for I/O
 		appendedEpoch int32     // see noteEpochLocked
 		producers     *producerstate.State
-		backfilled    *producerstate.State // equals producers once backfillBeforeRemoval has read the log for them
-		snapshots     []snapshot.Pending   // taken at rolls, not written yet
-		jitter        int64                // of the active segment, ms
-		undatedRolls  int64                // see maySeparateLocked
+		snapshots     []snapshot.Pending // taken at rolls, not written yet
+		jitter        int64              // of the active segment, ms
+		undatedRolls  int64              // see maySeparateLocked
 		redo          redoState
 	}
 }

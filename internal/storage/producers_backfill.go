@@ -66,7 +66,7 @@ func (l *Log) backfillBeforeRemoval(below int64) error {
 	l.mu.Lock()
 	p := l.mu.producers
 	segs, end := l.segments.All(), p.OmittedBelow()
-	done := l.mu.backfilled == p
+	done := p.Backfilled
 	l.mu.Unlock()
 
 	below = min(below, end)
@@ -96,7 +96,7 @@ func (l *Log) backfillBeforeRemoval(below int64) error {
 	l.lockIdle()
 	defer l.mu.Unlock()
 	p.Backfill(found, end)
-	l.mu.backfilled = p
+	p.Backfilled = true
 	return nil
 }
 

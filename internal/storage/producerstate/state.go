@@ -70,6 +70,9 @@ type State struct {
 	ongoing      []openTxn // by first offset
 	unreplicated []openTxn // ended, the marker not below the high watermark yet
 	awaited      []awaited // of producers that byID lacks, the oldest first
+
+	// Backfilled is set by the log once it has read the omitted batches that clients may still retry.
+	Backfilled bool
 }
 
 // New returns an empty State.
