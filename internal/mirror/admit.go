@@ -146,12 +146,12 @@ func (m *Manager) checkSchemas(ctx context.Context, a addition) error {
 		"could name another schema here; %s, or add --without-schemas if the records use no schemas", added[0], remedy)
 }
 
-// mirrorsSchemasOf reports whether the topic of schemas here is a link's copy of that cluster's, or is about to be.
+// mirrorsSchemasOf reports whether the topic of schemas here follows that cluster's, or is about to. A copy that
+// has become writable does not count, because each registry has given out ids of its own since.
 func (m *Manager) mirrorsSchemasOf(cluster string) bool {
 	current := m.state()
 	if m.o.Broker.Metadata.Topic(wire.SchemasTopic) != nil {
-		t := current.Topics[wire.SchemasTopic]
-		return t.Cluster == cluster && m.partitionCount(wire.SchemasTopic, t) > 0
+		return m.hasSchemasFrom(cluster) && current.Follows(wire.SchemasTopic)
 	}
 
 	for _, link := range current.Links {
@@ -163,10 +163,23 @@ func (m *Manager) mirrorsSchemasOf(cluster string) bool {
 	return false
 }
 
-// takesSchemasBack reports whether a failback takes over the topic of schemas, which the source has copied from here.
+// hasSchemasFrom reports whether a link has filled the topic of schemas here from that cluster's.
+func (m *Manager) hasSchemasFrom(cluster string) bool {
+	t := m.state().Topics[wire.SchemasTopic]
+	return t.Cluster == cluster && m.partitionCount(wire.SchemasTopic, t) > 0
+}
+
+// takesSchemasBack reports whether a follow takes over the topic of schemas, which one cluster has copied from the other.
 func (m *Manager) takesSchemasBack(ctx context.Context, a addition, from SourceTopic) bool {
+	if !a.request.Reverse {
+		return false
+	}
+	if m.hasSchemasFrom(a.link.Cluster) {
+		return true
+	}
+
 	var origins map[string]topicOrigin
-	if !a.request.Reverse || command.Call(ctx, a.source.Request, originsCommand, struct{}{}, &origins) != nil {
+	if command.Call(ctx, a.source.Request, originsCommand, struct{}{}, &origins) != nil {
 		return false
 	}
 	return m.isOriginOf(wire.SchemasTopic, from, origins[wire.SchemasTopic])

@@ -100,6 +100,14 @@ func TestALinkGivesNoRecordAnothersSchema(t *testing.T) {
 	fresh.Await("consume orders -n 1 -o json", `{"cents":1}`)
 	fresh.Succeeds("mirror create --name second --topics logs --source " + from.Bootstrap)
 
+	// Once the copy of the schemas is writable, both registries give out ids. A follow brings them along again.
+	from.CreateTopic("invoices", 1)
+	fresh.Succeeds("mirror failover l")
+	expectRejection(fresh, "mirror create --name third --topics invoices --source "+from.Bootstrap, "a record of invoices")
+	expectRejection(fresh, "mirror update second --topics logs,invoices", "a record of invoices")
+	expectRejection(fresh, "mirror follow l --topics orders,invoices", "a record of invoices")
+	fresh.Succeeds("mirror follow l --topics orders,invoices,_schemas --truncate")
+
 	copied, _ := withRegistry()
 	copied.Run("schemas copy --from " + registry)
 	copied.Succeeds(create + "orders")
