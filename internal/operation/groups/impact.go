@@ -155,8 +155,7 @@ func (i Impact) Summary() string {
 	}
 	exception := ""
 	if i.splitsTopic {
-		exception = " Partitions that were added after its first commit can differ, named or not: " +
-			"one without a commit is at offset 0 until the group's last commit in the topic is deleted."
+		exception = " Partitions that were added after its first commit stay at offset 0 if they have no commit and are not named."
 	}
 
 	switch {
