@@ -8,7 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation/topics"
+	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -137,12 +140,22 @@ func markUnchecked(s *spec.Spec, versions []*spec.Schema, level string, policy s
 			s.Notef("a new registry may reject a version of subject %s, which barnabas schemas copy would keep: %v", version.Subject, err)
 			return
 		}
+		invalid = invalid || parsed.Ambiguity() != nil && checksPayloadsBy(s.Topics, version, parsed)
 		version.Unchecked = invalid || slices.ContainsFunc(earlier, func(old *schema.Parsed) bool { return breaks(policy, direction, parsed, old) })
 		if !transitive {
 			earlier = nil
 		}
 		earlier = append(earlier, parsed)
 	}
+}
+
+// checksPayloadsBy reports whether one of the exported topics checks payloads by a version's subject.
+func checksPayloadsBy(exported []spec.Topic, version *spec.Schema, parsed *schema.Parsed) bool {
+	records := catalog.RecordNames(parsed, version.Format)
+	return slices.ContainsFunc(exported, func(t spec.Topic) bool {
+		rules := topics.ConfigChange{Set: t.Config.Values()}.RulesAfter()
+		return catalog.ValidatesBy(t.Name, rules, version.Subject, records...) && rules.Level != config.LevelID
+	})
 }
 
 func breaks(policy schema.Policy, direction string, next, old *schema.Parsed) bool {

@@ -55,6 +55,26 @@ func TestAnEmptyClusterGetsTheSameExport(t *testing.T) {
 	fixture.Contains(t, target.Run("apply "+file(t, exported)), "money: inherited", "1 change made")
 }
 
+func TestTheExportOfAnAmbiguousSchemaThatChecksPayloadsCanBeApplied(t *testing.T) {
+	t.Parallel()
+	start := func() *fixture.Cluster {
+		return fixture.Start(t, 1, fixture.WithRegistry(), fixture.With("schema.validation.enable=true"))
+	}
+	const (
+		ambiguous = `schemas: [{subject: t-value, type: JSON, schema: '{"$ref": "#/$defs/n", "minimum": 5, "$defs": {"n": {}}}'}]`
+		topic     = "topics: [{name: t, config: {confluent.value.schema.validation: true, schema.validation.level: payload}}]"
+	)
+	source, target := start(), start()
+	source.Run("apply " + file(t, ambiguous))
+	fixture.Lacks(t, source.Run("export"), "unchecked")
+	source.Run("apply " + file(t, topic))
+	exported := source.Await("export", "schema.validation.level")
+
+	target.Fails("apply "+file(t, ambiguous+"\n"+topic), "names no draft")
+	target.Run("apply " + file(t, exported))
+	fixture.Equal(t, []string{target.Await("export", "schema.validation.level")}, exported)
+}
+
 func TestUnevenReplicasSurviveAnExport(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 2)
