@@ -66,11 +66,10 @@ func (l *Log) backfillBeforeRemoval(below int64) error {
 	l.mu.Lock()
 	p := l.mu.producers
 	segs, end := l.segments.All(), p.OmittedBelow()
-	done := p.Backfilled
 	l.mu.Unlock()
 
 	below = min(below, end)
-	if done || below <= segs[0].Base {
+	if below <= segs[0].Base {
 		return nil
 	}
 
@@ -96,7 +95,7 @@ func (l *Log) backfillBeforeRemoval(below int64) error {
 	l.lockIdle()
 	defer l.mu.Unlock()
 	p.Backfill(found, end)
-	p.Backfilled = true
+	p.NoteRecentRead()
 	return nil
 }
 

@@ -50,6 +50,7 @@ type producer struct {
 	epoch            int16
 	n                int8
 	partial          bool                 // it comes from a snapshot, which has only the last batch
+	recentRead       bool                 // the omitted batches that its client may still retry were read
 	batches          [CachedBatches]Batch // the oldest first, n of them
 	coordinatorEpoch int32
 	lastTimestamp    int64
@@ -70,9 +71,6 @@ type State struct {
 	ongoing      []openTxn // by first offset
 	unreplicated []openTxn // ended, the marker not below the high watermark yet
 	awaited      []awaited // of producers that byID lacks, the oldest first
-
-	// Backfilled is set by the log once it has read the omitted batches that clients may still retry.
-	Backfilled bool
 }
 
 // New returns an empty State.
@@ -332,14 +330,22 @@ func (p *State) MayRepeat(b record.Batch) (below int64, may bool) {
 	return e.batches[0].FirstOffset(), 0 < behind && behind < 1<<30
 }
 
-// OmittedBelow returns the offset below which all batches lie that the snapshot omitted, or 0 if there are none.
+// OmittedBelow returns the offset below which all batches lie that the snapshot omitted. It returns 0 if there
+// are none, and after [State.NoteRecentRead].
 func (p *State) OmittedBelow() (offset int64) {
 	for _, e := range p.byID {
-		if e.lacksBatches() {
+		if e.lacksBatches() && !e.recentRead {
 			offset = max(offset, e.batches[0].FirstOffset())
 		}
 	}
 	return offset
+}
+
+// NoteRecentRead notes that the log has offered all omitted batches that clients may still retry.
+func (p *State) NoteRecentRead() {
+	for _, e := range p.byID {
+		e.recentRead = true
+	}
 }
 
 // lacksBatches reports whether the log may hold batches of the producer that the snapshot omitted.

@@ -38,7 +38,7 @@ func (s *Segment) FindEnd() (int64, error) {
 			return -1, nil
 		}
 		end = sc.Header.LastOffset() + 1
-		s.SinceIndex += int(sc.Size)
+		s.SinceIndex += int32(sc.Size)
 		if ts := sc.Header.MaxTimestamp(); ts > s.MaxTimestamp.Load() {
 			s.MaxTimestamp.Store(ts)
 			s.MaxOffset.Store(sc.Header.LastOffset())

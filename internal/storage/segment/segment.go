@@ -31,18 +31,18 @@ type Segment struct {
 	KnownMax     atomic.Bool // both are valid
 
 	// of the active segment, guarded by Log.mu
+	SinceIndex     int32 // bytes since the last index entry
 	FirstTimestamp int64 // of the first batch, -1 while there is none
-	SinceIndex     int   // bytes since the last index entry
 	LastTimeEntry  int64 // timestamp of the last time index entry, -1
 	WritebackAt    int64 // the size at which writeback is next due
+
+	InRedo uint64 // the redo.Position of the latest write with some of its bytes, or 0; guarded by Log.mu
 
 	ReservedTo atomic.Int64 // this process reserved disk space up to here
 	Growing    atomic.Bool  // is queued for writeback
 
 	Active   atomic.Bool // appends go here; its indexes are not rebuilt by readers
 	Reserved atomic.Bool // disk space may be reserved beyond its end
-
-	InRedo uint64 // the redo.Position of the latest write with some of its bytes, or 0; guarded by Log.mu
 
 	Dirty   atomic.Bool // the .log file has bytes that were not synced
 	Gap     atomic.Bool // the gap before it was logged
