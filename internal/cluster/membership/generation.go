@@ -25,6 +25,10 @@ import (
 // So while its replicated logs change, a broker counts up a generation, first in each
 // directory and then in ZooKeeper (invariant 11). A directory below ZooKeeper's count has
 // gone back in time. Kafka changes neither number.
+//
+// A broker without replicated records counts only for the first record of each log. A directory below that
+// count is not distrusted, since operators move such logs by hand. But a log that its checkpoint does not
+// list may then have had records (storage.Survey.ListsAll).
 
 // generationFile holds the number and a checksum line.
 const generationFile = ".barnabas_generation"
@@ -43,6 +47,8 @@ type generations struct {
 	behind  bool             // a directory was distrusted for its generation
 	created bool             // the znode exists
 	failing bool             // the last attempt to write a file failed
+
+	replicated bool // the broker has had replicated records, so ZooKeeper is to have dirs
 }
 
 // checkGenerations distrusts the online log directories that are older than ZooKeeper
@@ -71,6 +77,8 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 	if all := slices.Sorted(maps.Values(stored)); len(all) > 0 {
 		lowest, g.latest = all[0], all[len(all)-1]
 	}
+	listed := znode.DecodeListedGeneration(reads[0].Data)
+	g.latest, g.replicated = max(g.latest, listed), len(stored) > 0
 
 	// The high bits of a zxid count the quorum's recoveries. After one, the ISRs may be stale, so
 	// every directory is made to fall short of its generation. Rewriting the znode ends this condition.
@@ -89,6 +97,9 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 		}
 
 		found, err := m.readGeneration(d.Path)
+		if found < listed {
+			m.survey.DistrustListings()
+		}
 		if g.latest = max(g.latest, found); found >= want {
 			continue
 		}
@@ -157,7 +168,7 @@ func (m *Member) TrackGenerations(ctx context.Context, replicas *replica.Manager
 			return
 		}
 		if now := replicas.Changes(); now != changes {
-			changes, ends = now, sumEnds(replicas)
+			changes, ends = now, m.sumEnds(replicas)
 		}
 		if ends == g.ends || !m.zk.Connected() {
 			continue
@@ -176,7 +187,7 @@ func (m *Member) TrackGenerations(ctx context.Context, replicas *replica.Manager
 // FinishGenerations begins a last generation at shutdown. It does not wait for ZooKeeper:
 // Close completes the write, if that is possible.
 func (m *Member) FinishGenerations(replicas *replica.Manager) {
-	if sumEnds(replicas) != m.generations.ends && m.zk.Connected() {
+	if m.sumEnds(replicas) != m.generations.ends && m.zk.Connected() {
 		m.outdateOfflineDirs(replicas)
 		m.nextGeneration()
 	}
@@ -196,22 +207,20 @@ func (m *Member) outdateOfflineDirs(replicas *replica.Manager) {
 	}
 }
 
-// sumEnds returns a number that changes when a replicated log grows. Beside such logs, the first record of
-// a sole replica counts too: a copy from before it would pass for a disk on which the log was not created yet.
-func sumEnds(replicas *replica.Manager) int64 {
+// sumEnds returns a number that changes when a replicated log grows, and notes whether there is one. The first record
+// of a sole replica counts too: a copy from before it would pass for a disk on which the log was not created yet.
+func (m *Member) sumEnds(replicas *replica.Manager) int64 {
 	var replicated, sole int64
 	for _, p := range replicas.Partitions() {
 		switch v := p.View(); {
 		case v.Role != replica.Leader && v.Role != replica.Follower:
 		case len(v.Replicas) > 1:
 			replicated += p.Log().EndOffset()
-		case p.Log().EndOffset() > 0:
+		case m.listsLogs && p.Log().EndOffset() > 0:
 			sole++
 		}
 	}
-	if replicated == 0 {
-		return 0
-	}
+	m.generations.replicated = m.generations.replicated || replicated > 0
 	return replicated + sole
 }
 
@@ -231,7 +240,11 @@ func (m *Member) nextGeneration() *zookeeper.Call {
 		m.log.Warn("saving the generation of a log directory failed; a restore from a recent backup may go unnoticed", "err", failed)
 	}
 	g.failing = failed != nil
-	path, data := znode.GenerationsPath(m.id), znode.EncodeGenerations(g.dirs)
+
+	path, data := znode.GenerationsPath(m.id), znode.EncodeListedGeneration(g.latest)
+	if g.replicated || g.behind {
+		data = znode.EncodeGenerations(g.dirs)
+	}
 	var ops []zookeeper.Op
 	if !g.created {
 		ops = append(ops, zookeeper.CreateOp(znode.Generations, nil, zookeeper.Persistent), zookeeper.CreateOp(path, data, zookeeper.Persistent))

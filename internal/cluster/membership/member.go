@@ -101,7 +101,7 @@ type Member struct {
 	// Startup owns these.
 	previousID      int64 // the session that sessionFile named, or 0
 	survey          storage.Survey
-	listsLogs       bool                     // see storage.Manager.ListLogs
+	listsLogs       bool                     // see storage.Manager.ListLogs; constant after Join
 	interrupted     map[string]startupMarker // what earlier startups have left, by absolute log directory
 	evidenceWritten bool                     // this one has made a rejoiningFile durable
 	inherited       bool                     // Kafka or an early release ran last, so nothing shows whether its crash lost the page cache

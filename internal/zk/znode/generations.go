@@ -7,7 +7,7 @@ import (
 )
 
 // Generations is our own znode. It has a child for each broker that has had records of a
-// replicated partition.
+// replicated partition, or has fsynced all of its records.
 const Generations = "/brokers/barnabas_generations"
 
 // GenerationsPath is the node with the generations of a broker's log directories.
@@ -43,4 +43,23 @@ func DecodeGenerations(data []byte) (map[string]int64, error) {
 		return nil, p.err
 	}
 	return dirs, nil
+}
+
+// EncodeListedGeneration is EncodeGenerations for a broker without replicated records. Each directory that
+// has reached the generation lists its logs that have had a record.
+func EncodeListedGeneration(generation int64) []byte {
+	return append(appendInt([]byte(`{"version":1,"log_dirs":{},"listed":`), generation), '}')
+}
+
+// DecodeListedGeneration returns 0 if the data of GenerationsPath has no such generation.
+func DecodeListedGeneration(data []byte) (generation int64) {
+	p := parse("log directory generations", data)
+	for key := range p.fields() {
+		if string(key) == "listed" {
+			generation = p.int64()
+		} else {
+			p.skip()
+		}
+	}
+	return generation
 }

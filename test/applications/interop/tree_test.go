@@ -65,6 +65,9 @@ func dumpTree(t *testing.T, zk *zookeeper.Client, path string) []string {
 		if path == "/brokers" && c == "barnabas_kafka_brokers" { // our addition to a mixed cluster
 			continue
 		}
+		if path == "/brokers" && c == "barnabas_generations" { // our addition once a broker has records
+			continue
+		}
 		out = append(out, dumpTree(t, zk, strings.TrimRight(path, "/")+"/"+c)...)
 	}
 	return out
