@@ -35,12 +35,7 @@ func (x backedUp) loseCoordinatorDuringCommit(victim int32) error {
 		return errReported
 	}
 	s, tp := x.transactional(), wire.TopicPartition{Topic: "t", Partition: victim - 1}
-	add := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: x.name, ProducerID: s.id, ProducerEpoch: s.epoch}
-	add.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: tp.Topic, Partitions: []int32{tp.Partition}}}
-	coordinate(x.client, transactionCoordinator, x.name, add, func(r *kmsg.AddPartitionsToTxnResponse) int16 {
-		return r.Topics[0].Partitions[0].ErrorCode // after which the produce fails
-	})
-	if err := x.produce(s, tp, &transaction{}).Err(); err != nil {
+	if err := x.produceInTransaction(s, tp, &transaction{}); err != nil {
 		return err
 	}
 	if _, err := x.commit(s); err != nil {

@@ -92,7 +92,9 @@ func newMachine(w *world, h host, dirs []string, common map[string]string) *mach
 		torn: map[wire.TopicPartition]int64{}, tampered: map[partitionID]bool{}}
 }
 
-func brokerAddress(id int32) string { return host(id).addr(9092).String() }
+const brokerPort = 9092
+
+func brokerAddress(id int32) string { return host(id).addr(brokerPort).String() }
 
 // supervise restarts the broker whenever it has exited, until the world ends.
 func (m *machine) supervise() {

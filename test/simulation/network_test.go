@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"encoding/binary"
 	"io"
 	"net"
 	"os"
@@ -10,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A host is a broker id or one of the constants below.
@@ -35,8 +38,9 @@ type network struct {
 
 	mu        sync.Mutex // guards the fields below, and all endpoints and conns
 	listeners map[string]*listener
-	blocked   map[[2]host]time.Time // from, to: until when
-	stale     map[string]staleName  // by address
+	blocked   map[[2]host]time.Time  // from, to: until when
+	late      map[kmsg.Key]time.Time // by API: no request arrives before then
+	stale     map[string]staleName   // by address
 	ports     int
 	detours   map[[2]host]time.Duration // from, to: added on that link
 	distance  time.Duration             // added between brokers
@@ -44,7 +48,7 @@ type network struct {
 
 func newNetwork(rng *random, latency time.Duration) *network {
 	return &network{rng: rng, latency: latency, listeners: map[string]*listener{}, blocked: map[[2]host]time.Time{},
-		stale: map[string]staleName{}}
+		late: map[kmsg.Key]time.Time{}, stale: map[string]staleName{}}
 }
 
 func later(a, b time.Time) time.Time {
@@ -60,6 +64,15 @@ func (n *network) block(from, to host, d time.Duration) {
 	defer n.mu.Unlock()
 	link := [2]host{from, to}
 	n.blocked[link] = later(n.blocked[link], time.Now().Add(d))
+}
+
+// holdRequests holds back the requests of these APIs for d, and with them the rest of their connections.
+func (n *network) holdRequests(d time.Duration, keys ...kmsg.Key) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, key := range keys {
+		n.late[key] = time.Now().Add(d)
+	}
 }
 
 // arrivalLocked returns when a packet that is sent now arrives.
@@ -284,7 +297,11 @@ func (c *conn) sendLocked(data []byte) {
 	if time.Now().Before(c.e.resumes) {
 		c.e.held = append(c.e.held, c)
 	}
-	if to.inbox = append(to.inbox, packet{c.e.resumes, c.e.n.arrivalLocked(c.e, to.e.host), data}); len(to.inbox) == 1 {
+	arrives := c.e.n.arrivalLocked(c.e, to.e.host)
+	if to.addr.Port == brokerPort && len(data) >= 6 { // a request's size and API key
+		arrives = later(arrives, c.e.n.late[kmsg.Key(binary.BigEndian.Uint16(data[4:]))])
+	}
+	if to.inbox = append(to.inbox, packet{c.e.resumes, arrives, data}); len(to.inbox) == 1 {
 		to.scheduleLocked()
 	}
 }

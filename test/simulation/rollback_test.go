@@ -44,7 +44,7 @@ func TestUnnoticedRollbackLosesNothing(t *testing.T) {
 					})
 				}
 				wait(ctx, rng.between(0, 3*time.Second))
-				w.killAllAndRollBack(victim, backup, rng)
+				w.killAllAndRollBack(victim, backup, func() time.Duration { return rng.between(time.Second, 15*time.Second) })
 				clients.Wait()
 				c.verify()
 				return nil
@@ -54,7 +54,7 @@ func TestUnnoticedRollbackLosesNothing(t *testing.T) {
 }
 
 // killAllAndRollBack restores a machine's disk within its latest generation, and starts it first.
-func (w *world) killAllAndRollBack(victim *machine, backup *vfs.Mem, rng *random) {
+func (w *world) killAllAndRollBack(victim *machine, backup *vfs.Mem, othersDown func() time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.history.add("fault", "kill -9 all brokers and restore %s", victim.name)
@@ -62,7 +62,7 @@ func (w *world) killAllAndRollBack(victim *machine, backup *vfs.Mem, rng *random
 		if m == victim {
 			m.process.exitLocked(time.Second)
 		} else {
-			m.process.exitLocked(rng.between(time.Second, 15*time.Second))
+			m.process.exitLocked(othersDown())
 		}
 	}
 	current := victim.imageLocked().disk
