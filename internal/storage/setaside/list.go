@@ -40,7 +40,11 @@ func Name(fsys vfs.FS, dir string, f *layout.SetAsideFile) error {
 	}
 	for ms := f.Time.UnixMilli(); ; ms++ {
 		f.Path = filepath.Join(dir, fmt.Sprintf("%s%s.%d.%020d-%d%s", prefix, f.Partition, ms, f.First, f.Last, ending))
-		if exists, err := vfs.Exists(fsys, f.Path); err != nil || !exists {
+		exists, err := vfs.Exists(fsys, f.Path)
+		if err == nil && !exists { // startup removes an unfinished file only in the background
+			exists, err = vfs.Exists(fsys, f.Path+layout.TmpSuffix)
+		}
+		if err != nil || !exists {
 			return err
 		}
 	}
