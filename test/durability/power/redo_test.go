@@ -162,7 +162,8 @@ func (w *evenWriter) restoreSetAside(partition int32) {
 	if len(files) != 1 {
 		w.t.Fatalf("set-aside files of partition %d = %q, want one", partition, files)
 	}
-	w.c.Await("status", "late-replica-records", files[0], "restore-records")
+	// As text, status lists only ten problems of a kind.
+	w.c.Await("status --output json", "late-replica-records", files[0], "restore-records")
 
 	end := len(w.c.Read(redoTopic, partition))
 	w.c.Run(fmt.Sprintf("restore-records --topic %s --from-offset %d --files %s", redoTopic, end, files[0]))
