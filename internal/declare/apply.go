@@ -32,6 +32,8 @@ type Options struct {
 	DryRun bool
 	// Wait is how long a cluster may be unreachable or have too few brokers.
 	Wait time.Duration
+	// Planned, if it is set, is called with each plan before its steps run, also with one that is rejected.
+	Planned func(*Plan)
 	// Done is called after each step that has succeeded.
 	Done func(Step)
 	// Retrying is called with each error after which Apply tries again.
@@ -83,6 +85,9 @@ func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func
 			return plan, err
 		}
 		plan, current, err = c.prepare(ctx, s, o.Policy)
+	}
+	if plan != nil && o.Planned != nil {
+		o.Planned(plan)
 	}
 	if err != nil {
 		return plan, err

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"barnabas/internal/declare/spec"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Policy says which steps a plan may have.
@@ -89,6 +91,17 @@ type Step struct {
 
 // Partitions returns how many partitions a topic has before and after a step of [AddPartitions].
 func (s Step) Partitions() (before, after int32) { return int32(s.had), int32(s.topic.Partitions) }
+
+// RestrictedPrincipal returns who loses a password or an Allow by the step, or "".
+func (s Step) RestrictedPrincipal() string {
+	switch {
+	case s.Action == RemoveLogin:
+		return "User:" + s.Name
+	case s.Action == RemoveACL && s.binding.Permission == kmsg.ACLPermissionTypeAllow:
+		return s.binding.Principal
+	}
+	return ""
+}
 
 // String describes the step, without a password.
 func (s Step) String() string {

@@ -45,7 +45,7 @@ func TurnsValidationOn(defaults spec.Config) bool {
 	return strings.EqualFold(defaults.Values()[config.SchemaValidationKey], "true")
 }
 
-// ConfigChange returns what a step of [CreateTopic] or [ConfigureTopic] does to the topic's configs.
+// ConfigChange returns what a step of [CreateTopic], [ConfigureTopic] or [SetDefaults] does to its owner's configs.
 func (s Step) ConfigChange() topics.ConfigChange {
 	return topics.ConfigChange{Current: topics.ConfigsOf(s.before), Set: s.set.Values(), Remove: s.unset}
 }

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/operation"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -48,6 +49,18 @@ func (d Described) Values() map[string]string {
 		}
 	}
 	return values
+}
+
+// ForAdmin converts configs, with their synonyms, to the type of kadm.
+func ForAdmin(described []kmsg.DescribeConfigsResponseResourceConfig) (all []kadm.Config) {
+	for _, k := range described {
+		entry := kadm.Config{Key: k.Name, Value: k.Value, Sensitive: k.IsSensitive, Source: k.Source}
+		for _, s := range k.ConfigSynonyms {
+			entry.Synonyms = append(entry.Synonyms, kadm.ConfigSynonym{Key: s.Name, Value: s.Value, Source: s.Source})
+		}
+		all = append(all, entry)
+	}
+	return all
 }
 
 // Describe returns all configs of a resource, with their synonyms and documentation.

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,7 +46,26 @@ func (g Growth) ResetCommand(group string) []string {
 	return []string{"groups", "reset-offsets", "--group", group, "--topic", g.Topic + ":" + strings.Join(added, ","), "--to-earliest", "--execute"}
 }
 
-// readersTimeout bounds FindReaders, which is only for a warning.
+// WarnOfKeys returns a sentence for each grown topic that is known to be compacted.
+func WarnOfKeys(ctx context.Context, k *kgo.Client, growths ...Growth) (warnings []string) {
+	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
+	defer cancel()
+
+	var names []string
+	for _, g := range growths {
+		names = append(names, g.Topic)
+	}
+	values := topics.KnownConfigs(ctx, k, names, "cleanup.policy")
+	for _, name := range names {
+		if strings.Contains(values[name]["cleanup.policy"], "compact") {
+			warnings = append(warnings, fmt.Sprintf("Topic %s is compacted. With more partitions, a key's new records may go to another "+
+				"partition than its old ones. The key then has two current values, and a tombstone removes only one.", name))
+		}
+	}
+	return warnings
+}
+
+// readersTimeout bounds the lookups that are only for a warning.
 const readersTimeout = 5 * time.Second
 
 // FindReaders returns, by grown topic and in order, the consumer and streams groups that have offsets in it, but
@@ -55,27 +76,36 @@ func FindReaders(ctx context.Context, k *kgo.Client, growths ...Growth) (byTopic
 	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 
-	listed, incomplete := operation.ListGroups(ctx, k)
-	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return IsShare(listed[name]) })
+	readers, incomplete := readersByTopic(ctx, k, func(g kadm.ListedGroup) bool { return !IsShare(g) })
+	byTopic = map[string][]string{}
+	for _, g := range growths {
+		var names []string
+		for _, reader := range readers[g.Topic] {
+			names = append(names, reader.Group)
+		}
+		byTopic[g.Topic] = g.withoutOffset(ctx, k, names)
+	}
+	return byTopic, incomplete
+}
 
-	readers := map[string][]string{}
+// readersByTopic returns, by topic and in order, those of the selected groups that have offsets in it.
+func readersByTopic(ctx context.Context, k *kgo.Client, selects func(kadm.ListedGroup) bool) (readers map[string][]Progress, incomplete error) {
+	listed, incomplete := operation.ListGroups(ctx, k)
+	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return !selects(listed[name]) })
+
+	readers = map[string][]Progress{}
 	all := FetchProgress(ctx, k, names...)
 	for _, name := range names {
 		incomplete = cmp.Or(incomplete, all[name].Err)
 		for _, topic := range all[name].Topics() {
-			readers[topic] = append(readers[topic], name)
+			readers[topic] = append(readers[topic], all[name])
 		}
-	}
-
-	byTopic = map[string][]string{}
-	for _, g := range growths {
-		byTopic[g.Topic] = g.withoutOffset(ctx, k, readers[g.Topic])
 	}
 
 	if incomplete == nil {
 		incomplete = checkListing(ctx, k)
 	}
-	return byTopic, incomplete
+	return readers, incomplete
 }
 
 // withoutOffset removes from readers the groups that are known to have an offset in the first new partition.

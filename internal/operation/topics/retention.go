@@ -98,7 +98,7 @@ func (c ConfigChange) Tightened() (keys []string) {
 
 // Endangering returns those of the tightened keys that may delete records that a topic has now.
 // What cannot be looked up counts as endangered.
-func Endangering(ctx context.Context, k *kgo.Client, topic string, change ConfigChange, now time.Time) []string {
+func Endangering(ctx context.Context, k *kgo.Client, topic string, change ConfigChange) []string {
 	keys := change.Tightened()
 	if len(keys) == 0 {
 		return nil
@@ -117,11 +117,7 @@ func Endangering(ctx context.Context, k *kgo.Client, topic string, change Config
 		return nil
 	}
 	harmless := func(key string) bool {
-		value := change.after(key)
-		if value == "" && key == retentionMs {
-			value = shortestDefaultRetention(ctx, k)
-		}
-
+		value := change.resolve(ctx, k, key)
 		switch {
 		case key == cleanupPolicy:
 			return false
@@ -130,8 +126,8 @@ func Endangering(ctx context.Context, k *kgo.Client, topic string, change Config
 		case value == "":
 			return false
 		case key == retentionMs:
-			kept, err := admin.ListOffsetsAfterMilli(ctx, max(now.UnixMilli()-limit(value), 0), topic)
-			return cmp.Or(err, kept.Error()) == nil && !anyBelow(starts, kept)
+			kept, err := firstWithinAge(ctx, k, topic, limit(value))
+			return err == nil && !anyBelow(starts, kept)
 		}
 		// The limit also counts remote bytes, which log directories do not show.
 		return valueOf(change.Current, "remote.storage.enable") != "true" && allFit(ctx, admin, set, limit(value))

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/internal/operation/acls"
+	"barnabas/internal/operation/clients"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
 )
@@ -129,6 +130,7 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 			filters = append(filters, f)
 		}
 
+		warnOfConnected(c, store, filters)
 		if c.DryRun() {
 			for _, f := range filters {
 				matching, err := store.find(c.Context, f)
@@ -164,6 +166,27 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 		}
 	}
 	return removed, nil
+}
+
+// warnOfConnected names a connected client of each principal that loses an Allow by the filters.
+func warnOfConnected(c *cli.Call, store aclStore, filters []acl.Filter) {
+	brokers, hasBrokers := store.(brokerACLs)
+	if c.Script || !hasBrokers {
+		return
+	}
+
+	var principals []string
+	for _, f := range filters {
+		matching, _ := store.find(c.Context, f) // the removal reports its own failure
+		for _, b := range matching {
+			if b.Entry.Permission == acl.Allow {
+				principals = append(principals, b.Entry.Principal)
+			}
+		}
+	}
+	for _, sentence := range clients.Connected(c.Context, brokers.client, principals...) {
+		c.Warnf("%s", sentence)
+	}
 }
 
 // listACLs returns the ACLs that match the selected patterns, or those of all resources if none is

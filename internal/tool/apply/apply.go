@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"barnabas/internal/declare"
@@ -121,6 +122,8 @@ func runApply(c *cli.Call) error {
 		result.Steps = append(result.Steps, step)
 		c.Printf("%s\n", step)
 	}
+	var warned sync.Once // a retry plans the same steps
+	options.Planned = func(plan *declare.Plan) { warned.Do(func() { warnOfHarm(c, target.kafka, plan.Steps) }) }
 	waitingFor := ""
 	options.Retrying = func(err error) {
 		if err.Error() != waitingFor {

@@ -10,6 +10,8 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
@@ -30,7 +32,7 @@ func (a alteration) findWarnings(c *cli.Call, k *kgo.Client) (warnings []string)
 
 	switch a.kind {
 	case "topics":
-		for _, key := range topics.Endangering(ctx, k, a.name, a.ConfigChange, time.Now()) {
+		for _, key := range topics.Endangering(ctx, k, a.name, a.ConfigChange) {
 			warnings = append(warnings, fmt.Sprintf("The new %s may delete records that topic %s has now.", key, a.name))
 		}
 	case "brokers":
@@ -39,12 +41,41 @@ func (a alteration) findWarnings(c *cli.Call, k *kgo.Client) (warnings []string)
 		}
 	case "groups":
 		// A group is often configured before its first use, so only a near miss is suspect.
-		groups, incomplete := operation.ListGroups(ctx, k)
-		if question := cli.DidYouMean(a.name, groups.Groups()); question != "" && incomplete == nil {
+		listed, incomplete := operation.ListGroups(ctx, k)
+		if question := cli.DidYouMean(a.name, listed.Groups()); question != "" && incomplete == nil {
 			warnings = append(warnings, fmt.Sprintf("group %q does not exist.%s", a.name, question))
 		}
 	}
 	return warnings
+}
+
+// recordDeletion returns those of some alterations that may delete records.
+func recordDeletion(plan []alteration) groups.RecordDeletion {
+	deletion := groups.RecordDeletion{Configs: map[string]configs.Change{}}
+	for _, a := range plan {
+		switch {
+		case len(a.Tightened()) == 0:
+		case a.kind == "topics":
+			deletion.Configs[a.name] = configs.Change{Set: a.Set, Remove: a.Remove}
+		case a.kind == "brokers":
+			deletion.Defaults = a.Set
+		}
+	}
+	return deletion
+}
+
+// WarnOfUnread names the groups that a deletion may take unread records from. It asks no question.
+func WarnOfUnread(c *cli.Call, k *kgo.Client, deletion groups.RecordDeletion) {
+	if c.Script {
+		return
+	}
+	losses, incomplete := groups.Unread(c.Context, k, deletion)
+	for _, sentence := range groups.DescribeLosses(losses) {
+		c.AddCaution("%s", sentence)
+	}
+	if incomplete != nil {
+		c.Notef("Not all groups could be checked for unread records: %s", cli.ErrorText(incomplete))
+	}
 }
 
 // Caution asks once for all warnings, if there are any.

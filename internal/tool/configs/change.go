@@ -172,6 +172,9 @@ func planAlterations(c *cli.Call, client *kgo.Client, list []entity, change Chan
 	for _, one := range plan {
 		warnings = append(warnings, one.findWarnings(c, client)...)
 	}
+	if len(warnings) > 0 {
+		WarnOfUnread(c, client, recordDeletion(plan))
+	}
 	return plan, Caution(c, warnings)
 }
 

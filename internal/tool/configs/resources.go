@@ -50,7 +50,7 @@ func fetchConfigs(c *cli.Call, client *kgo.Client, list []entity) iter.Seq2[enti
 			}
 
 			for i, d := range describeChunk(c, client, chunk) {
-				result := fetched{configs: adminConfigs(d.Configs)}
+				result := fetched{configs: configs.ForAdmin(d.Configs)}
 				if d.Err != nil {
 					result = fetched{err: explainAbsence(c, client, chunk[i], d.Err)}
 				}
@@ -77,17 +77,6 @@ func describeChunk(c *cli.Call, client *kgo.Client, chunk []entity) []configs.De
 		return configs.Described{Configs: all, Err: err}, nil
 	})
 	return described
-}
-
-func adminConfigs(described []kmsg.DescribeConfigsResponseResourceConfig) (all []kadm.Config) {
-	for _, k := range described {
-		entry := kadm.Config{Key: k.Name, Value: k.Value, Sensitive: k.IsSensitive, Source: k.Source}
-		for _, s := range k.ConfigSynonyms {
-			entry.Synonyms = append(entry.Synonyms, kadm.ConfigSynonym{Key: s.Name, Value: s.Value, Source: s.Source})
-		}
-		all = append(all, entry)
-	}
-	return all
 }
 
 // explainAbsence replaces the error for a topic that does not exist, or for a broker that is down.

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/configs"
 	"barnabas/internal/tool/input"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -45,11 +47,12 @@ func runDeleteRecords(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Confirm("This deletes records."); err != nil {
-		return err
-	}
 
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		configs.WarnOfUnread(c, k, groups.RecordDeletion{Below: offsets})
+		if err := c.Confirm("This deletes records."); err != nil {
+			return err
+		}
 		if c.DryRun() {
 			return previewDeletion(c, k, offsets)
 		}

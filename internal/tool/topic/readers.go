@@ -8,13 +8,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// WarnOfReaders names the groups that may skip the first records of new partitions, with the reset for each.
+// WarnOfReaders names the groups that may skip the first records of new partitions, with the reset for each,
+// and the compacted topics among the grown ones.
 func WarnOfReaders(c *cli.Call, k *kgo.Client, growths []groups.Growth) {
 	if c.Script || len(growths) == 0 {
 		return
 	}
-	readers, incomplete := groups.FindReaders(c.Context, k, growths...)
+	for _, warning := range groups.WarnOfKeys(c.Context, k, growths...) {
+		c.Warnf("%s", warning)
+	}
 
+	readers, incomplete := groups.FindReaders(c.Context, k, growths...)
 	for _, growth := range growths {
 		if names := readers[growth.Topic]; len(names) > 0 {
 			c.Warnf("%s", growth.Warning(names))

@@ -1,6 +1,7 @@
 package users
 
 import (
+	"barnabas/internal/operation/clients"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
 )
@@ -12,6 +13,9 @@ func (u *usersCall) delete() error {
 	}
 	u.Notef(`If a file of "barnabas apply" declares %s, remove the user there first. `+
 		"Otherwise the next apply, or a broker that starts with that file, creates the user again.", u.name)
+	for _, sentence := range clients.Connected(u.Context, u.kafka, "User:"+u.name) {
+		u.AddCaution("%s", sentence)
+	}
 	if u.DryRun() {
 		return u.previewDeletion(deletion)
 	}
