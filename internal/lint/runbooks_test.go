@@ -67,6 +67,7 @@ var runbooks = []struct {
 	{symptom: "A team cannot create or grow topics", title: "A team over its limit", page: "docs/reference/teams.md#a-team-over-its-limit"},
 	{symptom: "A broker ignores the limits of teams", title: "Older brokers", page: "docs/reference/teams.md#older-brokers"},
 	{symptom: "An upgrade is not finished", title: "Upgrading", page: "docs/operate/upgrade.md"},
+	{symptom: "No notification arrives", title: "If no message arrives", page: "docs/reference/notifications.md#if-no-message-arrives"},
 	{symptom: "`status` could not check everything", title: "Problems", page: "docs/operate/monitoring.md#problems"},
 }
 
