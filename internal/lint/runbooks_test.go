@@ -20,6 +20,8 @@ var runbooks = []struct {
 	{symptom: "One node is gone, and the cluster is degraded", title: "A lost machine", page: "docs/recover/lost-machine.md"},
 	{symptom: "Most nodes are gone, and nothing can be changed", title: "A lost majority", page: "docs/recover/lost-majority.md"},
 	{symptom: "Producers get `KAFKA_STORAGE_ERROR`", title: "A full disk", page: "docs/recover/full-disk.md"},
+	{symptom: "A disk will soon be full", title: "Before the disk is full", page: "docs/recover/full-disk.md#before-the-disk-is-full"},
+	{symptom: "A group has stopped reading, or loses records to retention", title: "A group that falls behind", page: "docs/recover/group-behind.md"},
 	{symptom: "TLS handshakes fail, also for `status`", title: "An expired certificate", page: "docs/recover/expired-certificate.md"},
 	{symptom: "A partition has no leader", title: "An offline partition", page: "docs/recover/offline-partition.md"},
 	{symptom: "A topic is unreadable after a change of controller", title: "A lost topic id", page: "docs/recover/topic-id.md"},
