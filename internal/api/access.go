@@ -57,6 +57,11 @@ func (a Access) note(text string) Access {
 	return a
 }
 
+// isClusterAction reports whether the API is one between brokers.
+func (a Access) isClusterAction() bool {
+	return slices.ContainsFunc(a.checks, func(c check) bool { return c.op == acl.ClusterAction })
+}
+
 // String describes the declaration for docs/reference/apis.md. It is empty for the zero
 // Access.
 func (a Access) String() string {

@@ -44,7 +44,8 @@ func handleAlterClientQuotas(b *Broker, q *Request) {
 			}
 		}
 		errs := overlapChanges(b, owners, func(i int) error {
-			return b.alterQuotas(ctx, entities[i], in.Entries[i].Ops, in.ValidateOnly)
+			saw := func(stored map[string]string) { q.replaced.noteSettings(quotaIndex(i), stored) }
+			return b.alterQuotas(ctx, entities[i], in.Entries[i].Ops, in.ValidateOnly, saw)
 		})
 
 		r := kmsg.NewPtrAlterClientQuotasResponse()
@@ -91,11 +92,14 @@ func entityKey(e quotaEntity) any {
 	return e.node()
 }
 
-func (b *Broker) alterQuotas(ctx context.Context, e quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp, validateOnly bool) error {
+// alterQuotas tells saw what the ops apply to.
+func (b *Broker) alterQuotas(ctx context.Context, e quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp,
+	validateOnly bool, saw func(stored map[string]string)) error {
 	if err := e.check(); err != nil {
 		return err
 	}
 	return b.Configs.Update(ctx, e.node(), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+		saw(stored.Props)
 		return stored.Props, applyQuotaOps(stored.Props, e, ops)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/audit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -65,7 +66,7 @@ func auditAlterCredentials(t *trail, in *kmsg.AlterUserSCRAMCredentialsRequest, 
 		return fmt.Sprint("mechanism.", number)
 	}
 	for _, d := range in.Deletions {
-		t.of("user", d.Name).set(mechanism(d.Mechanism), "[deleted]")
+		t.of("user", d.Name).set(mechanism(d.Mechanism), audit.Deleted)
 	}
 	for _, u := range in.Upsertions {
 		t.of("user", u.Name).set(mechanism(u.Mechanism), fmt.Sprint("iterations=", u.Iterations))

@@ -24,6 +24,7 @@ func (b *Broker) auditCommand(q *Request, spec *command.Spec, request, response 
 		return
 	}
 	t := &trail{log: b.Audit, actor: q.actor(), action: spec.Name, code: code, hasCode: true}
+	t.fromBroker = b.isBrokersStep(q, spec.Access == command.ClusterAction)
 	if forwarding.Describe(forwardedTrail{t}, spec.Name, request, response) {
 		t.record()
 		return

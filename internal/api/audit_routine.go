@@ -38,6 +38,13 @@ func (b *Broker) sampleRoutine(q *Request, action string) (s sampling, due bool)
 	return sampling{brief: true, suppressed: suppressed}, due
 }
 
+// isBrokersStep reports whether a request only carries out a change that has an event of its own, such as a
+// forwarded one. Without an authorizer any client with a number as its id looks like a broker, so that
+// alone does not decide.
+func (b *Broker) isBrokersStep(q *Request, betweenBrokers bool) bool {
+	return (betweenBrokers || q.ClientID == "barnabas-balancer") && b.LooksLikeBroker(q.Conn, q.ClientID)
+}
+
 // auditedUnlessRoutine is audited for an API that is routine between brokers.
 func auditedUnlessRoutine[Q kmsg.Request, R kmsg.Response](describe func(*trail, Q, R)) Audit {
 	return func(b *Broker, q *Request, in kmsg.Request) func(*trail, kmsg.Response) {

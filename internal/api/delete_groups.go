@@ -44,12 +44,12 @@ func handleDeleteGroups(b *Broker, q *Request) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue
 		}
-		b.deleteGroup(id, c)
+		b.deleteGroup(id, c, q.replaced)
 	}
 }
 
 // deleteGroup deletes a group of any type. c gets a wire.Code.
-func (b *Broker) deleteGroup(id string, c coordinator.Caller) {
+func (b *Broker) deleteGroup(id string, c coordinator.Caller, old *replaced) {
 	shareDeleted := &routing.Callback{OnFailure: c.Fail, OnResponse: func(r any) {
 		if r == wire.None {
 			b.Shares.Forget(id)
@@ -71,6 +71,7 @@ func (b *Broker) deleteGroup(id string, c coordinator.Caller) {
 		if m.HasShareGroup(id) {
 			m.DeleteShareGroup(id, first, now, out)
 		} else {
+			old.noteOffsets(m, id)
 			m.Delete(id, first, out)
 		}
 	})

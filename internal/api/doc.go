@@ -31,7 +31,7 @@
 //	authorization       access.go access_denied.go insiders.go principal.go schemas_guard.go
 //	clients and quotas  clients.go throttle.go mute.go
 //	auditing            audit.go audit_access.go audit_brokers.go audit_commands.go audit_groups.go
-//	                    audit_routine.go audit_settings.go audit_topics.go
+//	                    audit_replaced.go audit_routine.go audit_settings.go audit_topics.go
 //	Produce             produce_append.go produce_backdated.go produce_conditional.go produce_schemas.go
 //	                    produce_verify.go produce_wait.go
 //	Fetch               fetch_access.go fetch_cold.go fetch_convert.go fetch_encode.go fetch_nearest.go

@@ -54,6 +54,7 @@ func handleOffsetDelete(b *Broker, q *Request) {
 		return rejected[wire.TopicPartition{Topic: topic, Partition: index}]
 	}
 
+	old := q.replaced // the request may end before the coordinator turns to it
 	b.askGroup(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.OffsetDeleteResponse)) },
 		func(code wire.Code) {
@@ -62,6 +63,7 @@ func handleOffsetDelete(b *Broker, q *Request) {
 			q.Reply(r)
 		},
 		func(m *groups.Machine, c coordinator.Caller, _ time.Time, out *coordinator.Effects) {
+			old.noteOffsets(m, in.Group)
 			m.DeleteOffsets(in, skip, c, out)
 		})
 }

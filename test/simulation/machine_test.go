@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -83,6 +84,9 @@ type trap struct {
 
 func newMachine(w *world, h host, dirs []string, common map[string]string) *machine {
 	properties := maps.Clone(common)
+	// The history's writes would spring the traps that are meant for those of the logs, and its checks cost
+	// every seed CPU time. A scenario that is about it turns it on.
+	properties["history.enable"] = cmp.Or(properties["history.enable"], "false")
 	properties["broker.id"] = fmt.Sprint(h)
 	properties["listeners"] = "PLAINTEXT://" + brokerAddress(int32(h))
 	properties["log.dirs"] = strings.Join(dirs, ",")

@@ -96,6 +96,22 @@ func (m *Machine) Delete(id string, from coordinator.Caller, out *coordinator.Ef
 	out.Reply(from, wire.None)
 }
 
+// CommittedOffsets returns a copy of a group's offsets, without those of deleted topics and of open transactions.
+func (m *Machine) CommittedOffsets(id string) map[wire.TopicPartition]int64 {
+	g := m.groups[id]
+	if g == nil {
+		return nil
+	}
+
+	offsets := map[wire.TopicPartition]int64{}
+	for topic := range g.offsets {
+		for index, o := range g.validOffsets(topic, m.currentID(topic)) {
+			offsets[wire.TopicPartition{Topic: topic, Partition: index}] = o.offset
+		}
+	}
+	return offsets
+}
+
 // deleteGroup removes an empty group and, if it was ever stored, writes its tombstone.
 // The caller has written those of its offsets.
 func (m *Machine) deleteGroup(g *group, out *coordinator.Effects) {

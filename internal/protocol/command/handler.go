@@ -17,6 +17,7 @@ const (
 	Topic           Resource = "topic"
 	Group           Resource = "group"
 	TransactionalID Resource = "transactional-id"
+	DelegationToken Resource = "delegation-token"
 )
 
 // Caller is the sender of a command.
@@ -28,6 +29,8 @@ type Caller struct {
 	// of the Cluster is ignored. Any goroutine may call it.
 	MayDescribe func(kind Resource, name string) bool
 
+	// MayDescribeConfigs is MayDescribe for the configs of a resource.
+	MayDescribeConfigs func(kind Resource, name string) bool
 	// Confined means that the caller lacks the command's Access, and was admitted only as an insider.
 	Confined bool
 	// IsInsider reports whether the name of a topic or a group has a team's prefix, and the caller is an

@@ -33,6 +33,9 @@ type Identity struct {
 
 // Table is the clients of one broker. The zero value is ready, and safe for concurrent use.
 type Table struct {
+	// LoginFailed, optional, is told of each call of [Client.FailLogin], and must not block. It is set before first use.
+	LoginFailed func(id Identity, reason string)
+
 	failedLogins, rejectedRecords atomic.Int64
 
 	mu struct {
