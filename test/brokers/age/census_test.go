@@ -30,6 +30,7 @@ const (
 // uncounted matches what has a fixed retention or cap that the test cannot reach, or is known to stay.
 var uncounted = regexp.MustCompile(strings.Join([]string{
 	`files: \d+/(__|_schemas-)`,                           // the internal logs
+	`files: \d+/\.barnabas_history_`,                      // a journal appears with its first event, and has two files at most
 	`znodes: /(config/changes|kafka-acl[a-z-]*-changes)/`, // notifications are kept for 15 minutes
 	`znodes: /barnabas_revocations/`,                      // the newest 10,000 are kept
 	`^standby metric series: .*-share"`,                   // a link does not delete share groups
