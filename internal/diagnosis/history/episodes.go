@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/eventreq"
@@ -54,11 +55,29 @@ func (s *Service) touchLocked(key episodeKey, quiet time.Duration, update func(*
 	}
 	e.Until = now
 
+	oldText := e.Text
+	isWorthALine := update(e)
+	// A problem can quote any error, and a client gives the reason for a rebalance. That of a failed login is fixed.
+	if e.Text != oldText && key.kind != eventreq.FailedLogins {
+		e.Mentions = s.mentionedTopics(e.Text)
+	}
+
 	// A line for each growth by half loses little of a count in a crash, and a flood takes few lines.
-	if update(e) && (!e.visible || e.Count > e.stored*3/2) {
+	if isWorthALine && (!e.visible || e.Count > e.stored*3/2) {
 		e.visible, e.stored = true, e.Count
 		s.store(e.entry)
 	}
+}
+
+func (s *Service) mentionedTopics(text string) (topics []string) {
+	for _, word := range topicWord().FindAllString(text, -1) {
+		for _, name := range topicsOfWord(word) {
+			if s.o.Metadata.Topic(name) != nil && !slices.Contains(topics, name) {
+				topics = append(topics, name)
+			}
+		}
+	}
+	return topics
 }
 
 // endEpisodes ends those whose quiet had passed when a check began. Problems end only if that check

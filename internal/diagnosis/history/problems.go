@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -53,22 +54,9 @@ func (s *Service) noteSuspects() {
 // noteLasting begins or prolongs a problem, which keeps its first cause.
 func (s *Service) noteLasting(kind string, resource problem.Resource, cause string) {
 	s.touch(kind, resource, "", 0, func(e *episode) bool {
-		if e.Text == "" {
-			e.Text, e.Mentions = cause, s.mentionedTopics(cause)
-		}
+		e.Text = cmp.Or(e.Text, cause)
 		return true
 	})
-}
-
-func (s *Service) mentionedTopics(text string) (topics []string) {
-	for _, word := range topicWord().FindAllString(text, -1) {
-		for _, name := range topicsOfWord(word) {
-			if s.o.Metadata.Topic(name) != nil && !slices.Contains(topics, name) {
-				topics = append(topics, name)
-			}
-		}
-	}
-	return topics
 }
 
 // keepFindings sets the list for notifications. After an incomplete check, the earlier findings stay (invariant 4).

@@ -8,11 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service/clients"
 	"barnabas/internal/sys/audit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestOnlyARequestThatChangesNothingIsRoutine(t *testing.T) {
@@ -86,16 +89,22 @@ func TestNoEventNamesAHiddenResource(t *testing.T) {
 		a.Outcome = audit.Success
 		r.Audited(a)
 	}
-	r.touch(eventreq.Suspect, problem.Node(2), "", 0, func(e *episode) bool {
-		e.Text, e.Mentions = "cannot write to hidden-0.", []string{"hidden"}
+
+	// The topic in this text is deleted before anybody reads it.
+	r.o.Metadata.Update(&kmsg.UpdateMetadataRequest{Version: 8, TopicStates: []kmsg.UpdateMetadataRequestTopicState{
+		{Topic: "hidden", PartitionStates: []kmsg.UpdateMetadataRequestTopicPartition{{Leader: 1}}},
+	}})
+	r.touch(eventreq.Rebalances, problem.Resource{Kind: problem.KindGroup, Name: "g"}, "", time.Minute, func(e *episode) bool {
+		e.Text = "cannot seek to hidden-0."
 		return true
 	})
+	r.o.Metadata = metadata.New()
 
 	encoded, err := json.Marshal(r.ask(eventreq.Request{}).Events)
 	r.check(err)
 	text := strings.NewReplacer(eventreq.ValueHidden, "", "to (hidden)", "").Replace(string(encoded))
-	if strings.Contains(text, "hidden") || !strings.Contains(text, "offset.open-0") || !strings.Contains(text, "cannot write") {
-		t.Errorf("events = %s, want the offset in the open topic and the suspect, and no hidden name", encoded)
+	if strings.Contains(text, "hidden") || !strings.Contains(text, "offset.open-0") || !strings.Contains(text, "cannot seek") {
+		t.Errorf("events = %s, want the offset in the open topic and the rebalances, and no hidden name", encoded)
 	}
 }
 
