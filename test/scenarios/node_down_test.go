@@ -122,6 +122,7 @@ func commandsWithoutNode3(t *testing.T) []commandCase {
 		{command: "acknowledge-loss --all-topics"},
 		{command: "debug-bundle --profile-seconds 0 --file " + filepath.Join(dir, "bundle.tar.gz")},
 		{command: "status", prints: "broker 3 is down", fails: true},
+		{command: "events", prints: "the history of broker 3 is missing"},
 		{command: "why orders", prints: "replica 3 is not in sync"},
 		{command: "why orders", prints: "Problems (1): broker 3 is down"},
 		{command: "reassign-partitions --execute --reassignment-json-file " + move, prints: "names broker 3", fails: true},

@@ -174,6 +174,7 @@ var notMeasured = map[string]string{
 	"debug-bundle":                   "writes a file, and profiles the process",
 	"delegation-tokens describe":     "needs SASL",
 	"dump-log":                       "reads files",
+	"events":                         "needs the history, which the simulated brokers do not keep",
 	"metadata-quorum describe":       "needs a quorum",
 	"metadata-quorum inspect":        "reads files",
 	"profile list":                   "reads files",

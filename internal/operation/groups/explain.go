@@ -2,6 +2,8 @@ package groups
 
 import (
 	"slices"
+
+	"barnabas/internal/operation/events"
 )
 
 // Cause is a kind of reason for lag.
@@ -35,6 +37,8 @@ type Explanation struct {
 	IsShare    bool     `json:"-"`
 	// Consumers is empty for a group that keeps up.
 	Consumers []Consumer `json:"consumers,omitempty"`
+	// Events are the latest of the last 24 hours, if the caller may read the history.
+	Events []events.Event `json:"events,omitempty"`
 }
 
 // Reason is one cause, for the whole group or for some partitions of a topic.

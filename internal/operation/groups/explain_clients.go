@@ -144,4 +144,5 @@ func (e *Explanation) addDetails(ctx context.Context, k *kgo.Client, r Report) {
 	if len(e.Consumers) > 0 {
 		e.Summary += " " + NameConsumers(e.Consumers)
 	}
+	e.addHistory(ctx, k, r)
 }

@@ -124,6 +124,7 @@ func (r *ShareReport) Report(ctx context.Context, k *kgo.Client) (Report, error)
 		return Report{}, r.Unavailable
 	}
 	report := Report{Group: r.Group, State: r.State, Members: r.Members, Allowed: r.Described.AuthorizedOperations, isShare: true}
+	report.CoordinatorID = r.Described.Coordinator.NodeID
 	if len(r.Offsets) == 0 { // kadm would list all topics
 		return report, nil
 	}

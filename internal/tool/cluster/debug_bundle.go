@@ -20,7 +20,7 @@ func DebugBundleCommand() *cli.Command {
 	return &cli.Command{
 		Name: "debug-bundle", Short: "Write one archive for a bug report",
 		Actions: []cli.Action{{
-			Details: "It collects the releases, configuration, problems, metrics, profiles and recent log lines " +
+			Details: "It collects the releases, configuration, problems, metrics, history, profiles and recent log lines " +
 				"of every broker that responds, and names the nodes that it lacks. " +
 				"The archive has no secrets and no records. It does have the names of hosts, topics, groups and users. " +
 				"It needs Alter on the cluster.",

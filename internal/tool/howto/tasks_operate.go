@@ -72,8 +72,8 @@ var accessTasks = []Task{{
 	Command: "barnabas init --out DIR --renew",
 	Page:    "docs/operate/security/certificates.md#renew-the-certificates", InManual: true,
 }, {
-	Phrase: "see who changed or deleted something",
-	Words:  "audit history trail compliance who changes",
+	Phrase: "keep an audit trail of all changes",
+	Words:  "audit trail compliance who changes",
 	Page:   "docs/operate/security/audit.md",
 }, {
 	Phrase:  "save a cluster's address and login, to switch between clusters",
@@ -130,6 +130,21 @@ var clusterTasks = []Task{{
 	Words:   "web dashboard console gui browser management web-ui frontend portal akhq kafdrop kafka-ui visual graph",
 	Command: "barnabas ui",
 	Page:    "docs/operate/daily/ui.md",
+}, {
+	Phrase:  "see what has happened, and who changed what",
+	Words:   "history events happened timeline incident post-mortem yesterday night past changes who",
+	Command: "barnabas events",
+	Page:    "docs/operate/history.md", InManual: true,
+}, {
+	Phrase:  "be warned before a disk fills or a group loses records",
+	Words:   "forecast predict trend early-warning",
+	Command: "barnabas events --since 7d",
+	Page:    "docs/operate/history.md#see-what-is-coming",
+}, {
+	Phrase:  "get a message when something is wrong, or watch for it",
+	Words:   "notify notification slack alert alarm mattermost discord ntfy pager on-call",
+	Command: "barnabas events --follow",
+	Page:    "docs/operate/history.md#get-a-message-in-slack",
 }, {
 	Phrase: "get metrics and alerts",
 	Words: "metric monitor prometheus grafana alert alarm jmx observability scrape exporter stats statistics telemetry " +

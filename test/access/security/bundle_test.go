@@ -69,6 +69,7 @@ func TestADebugBundleHasNoSecretOrRecord(t *testing.T) {
 		"node-1/process.json":   `"release": "0.`,
 		"node-1/properties.txt": "backup.encryption.secret=[hidden]",
 		"node-1/log.txt":        "action=CreateTopics",
+		"node-1/history.json":   `"text": "CreateTopics"`,
 		"node-1/metrics.txt":    `topic="orders"`,
 		"node-1/goroutines.txt": "barnabas/internal/server",
 		"node-1/heap.pprof":     "inuse_space",

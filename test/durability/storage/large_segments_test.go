@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -140,7 +141,8 @@ func TestWritesGoOnWhereTheBrokerRollsByRetention(t *testing.T) {
 			awaitStart(c, "clicks", partition, 20*(round-2))
 		}
 	}
-	fixture.Lacks(t, c.Output("status")+c.Output("why clicks"), "retention")
+	present, _, _ := strings.Cut(c.Output("why clicks"), "Latest events") // which have the topic's configs
+	fixture.Lacks(t, c.Output("status")+present, "retention")
 }
 
 func TestEarlySegmentsAwaitATransactionAndTheBackup(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 
 var (
 	clusterCommands = examplesTested(
-		"status", "why", "clients", "debug-bundle", "broker-api-versions", "cluster", "features", "log-dirs", "transactions",
+		"status", "why", "events", "clients", "debug-bundle", "broker-api-versions", "cluster", "features", "log-dirs", "transactions",
 		"zookeeper-shell", "ui", "replica-verification", "reassign-partitions", "leader-election", "preferred-replica-election",
 		"protect", "rebalance", "decommission", "accept-loss", "acknowledge-loss", "dump-log", "restore-records", "check-log",
 		"metadata-quorum", "rest-proxy")
@@ -100,6 +100,7 @@ func runExamplesThatDescribe(s *exampleShell, c *fixture.Cluster) {
 	}
 
 	s.prints("why", "orders")
+	s.prints("events", "orders")
 	s.runExamples("clients")
 	s.succeeds("barnabas clients -n 1", "PRINCIPAL", "--limit 0 lists")
 	s.prints("debug-bundle", "Wrote ")

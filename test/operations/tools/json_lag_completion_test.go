@@ -94,7 +94,7 @@ func TestEveryCommandWritesJSON(t *testing.T) {
 		"broker-api-versions --bootstrap-server @B", "log-dirs --bootstrap-server @B --describe", "cluster cluster-id -b @B", "cluster unregister -b @B -i 9",
 		"preferred-replica-election --bootstrap-server @B", "preferred-replica-election --zookeeper @Z",
 		"status --bootstrap-server @B", "rebalance --bootstrap-server @B --execute", "decommission --bootstrap-server @B --broker 1",
-		"why --bootstrap-server @B --topic a", "why --bootstrap-server @B --topic nope/",
+		"events --bootstrap-server @B", "why --bootstrap-server @B --topic a", "why --bootstrap-server @B --topic nope/",
 		"transactions --bootstrap-server @B list", "transactions --bootstrap-server @B describe --transactional-id nope",
 		"transactions --bootstrap-server @B describe-producers --topic a --partition 0", "transactions --bootstrap-server @B describe-producers --topic nope --partition 0",
 		"transactions --bootstrap-server @B find-hanging --broker-id 1", "transactions --bootstrap-server @B abort --topic a --partition 0 --start-offset 5",
