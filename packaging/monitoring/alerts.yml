@@ -131,8 +131,9 @@ groups:
           summary: "The cluster has the problem {{ $labels.code }}; barnabas status has the remedy"
           runbook: docs/operate/monitoring.md#barnabasproblem
 
+      # One team's consumer is no risk to the cluster. The alerts on groups carry the group's name, which this metric lacks.
       - alert: BarnabasWarning
-        expr: sum by (job, code) (barnabas_problems{job="barnabas", severity="warning"}) > 0
+        expr: sum by (job, code) (barnabas_problems{job="barnabas", severity="warning", code!~"group-(stalled|near-retention|lost-records)"}) > 0
         for: 60m
         labels:
           severity: warning

@@ -8,7 +8,7 @@
 // Invariants:
 //  1. A code keeps its name and meaning once it is released, since alerts and silences name it.
 //  2. The cause and remedy name no topic, group, transaction or subject but the problem's own
-//     Resource. That resource alone decides who may read them.
+//     Resource, which decides who may read them. The forecasts of package survey also name a topic.
 //  3. A remedy's command runs as printed: it has no placeholder.
 //  4. A remedy that can lose data says so before anything else.
 package problem

@@ -66,6 +66,24 @@ func (m *Manager) FirstWaiting(k Key, start int64) int64 {
 	return max(start, p.mu.w.firstWaiting())
 }
 
+// IsBusy reports whether a member holds a record of a share partition, or one waits for its next attempt or
+// its dead letter. The start offset then stands still although the members do their part.
+func (m *Manager) IsBusy(k Key) bool {
+	m.mu.Lock()
+	p := m.mu.groups[k.Group][k]
+	m.mu.Unlock()
+	if p == nil {
+		return false
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.w.acquired > 0 || p.mu.w.archiving > 0 || p.mu.w.delayed(time.Now()) > 0
+}
+
+// Deleted counts the records that this broker's logs have deleted before a group finished them, since it started.
+func (m *Manager) Deleted(group string) int64 { return m.history.of(group).deleted }
+
 // Failed counts the records of a group that no member has accepted. One whose letter lacks the copy is in both numbers.
 type Failed struct {
 	Dropped, DeadLetters int64

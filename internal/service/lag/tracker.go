@@ -123,38 +123,57 @@ func (t *Tracker) HeldFor(p *replica.Partition) time.Duration {
 	return 0
 }
 
-// age returns how long the first record from a position on has waited beyond a delay. Only the leader knows.
-func (t *Tracker) age(ctx context.Context, at recordage.Position, delay time.Duration) (age time.Duration, known bool) {
+// Waiting is the first record from a position on that a read_committed consumer gets.
+type Waiting struct {
+	// Offset is that of the record. If there is none, it is where the search has ended.
+	Offset int64
+	// Age is how long the record has waited beyond Delay, or 0 if there is none.
+	Age time.Duration
+	// Delay is how long the position's share group holds each record back.
+	Delay time.Duration
+}
+
+// FirstWaiting returns what waits at a position. Only the leader knows.
+func (t *Tracker) FirstWaiting(ctx context.Context, at recordage.Position) (w Waiting, known bool) {
+	var delay time.Duration
+	if at.ShareGroup != "" {
+		delay = t.shares.Delay(at.ShareGroup)
+		if !at.InFlight {
+			at.Offset = t.shares.FirstWaiting(at)
+		}
+	}
+
 	p := t.replicas.Partition(wire.TopicPartition{Topic: at.Topic, Partition: at.Partition})
 	if p == nil {
-		return 0, false
+		return Waiting{}, false
 	}
 	if _, code := p.Leading(-1); code != wire.None {
-		return 0, false
+		return Waiting{}, false
 	}
 
 	state, end := t.sample(p)
 	if max(at.Offset, 0) >= end {
-		return 0, true
+		return Waiting{Offset: at.Offset, Delay: delay}, true
 	}
 	first, err := t.firstRecord(ctx, p, state, at, end, delay > 0)
 	if err != nil {
-		return 0, false
+		return Waiting{}, false
 	}
+	w = Waiting{Offset: first.offset, Delay: delay}
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Since(t.started)
 	isIdle := at.UnlessIdleFor > 0 && !state.history.grewSince(now-at.UnlessIdleFor)
 	if isIdle || !first.found {
-		return 0, true
+		return w, true
 	}
 
-	age = state.history.age(first.offset, now)
+	w.Age = state.history.age(first.offset, now)
 	if delay > 0 {
-		age = overdue(age, delay, first.timestamp, t.shares.Now())
+		w.Age = overdue(w.Age, delay, first.timestamp, t.shares.Now())
 	}
-	return age, true
+	return w, true
 }
 
 // overdue returns how long a record has been due, given the history's estimate of its age.

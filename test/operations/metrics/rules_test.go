@@ -452,3 +452,12 @@ func TestRulesAndDashboardUseOnlyWhatAnOldPrometheusHas(t *testing.T) {
 	check(`(?m)^[ -]*(\w+):\s`, rules, fields)
 	check(`(\w+)\(`, rules+strings.Join(dashboardQueries(t), "\n"), functions)
 }
+
+func TestOfTheForecastsOnlyAFillingDiskRaisesTheWarningAlert(t *testing.T) {
+	r := recording{}
+	for _, code := range []string{"disk-filling", "group-stalled", "group-near-retention", "group-lost-records"} {
+		r.add("barnabas_problems", 0, fmt.Sprintf(`code=%q, severity="warning"`, code), "1x70")
+	}
+	firing := `group by (code) (ALERTS{alertname="BarnabasWarning", alertstate="firing"})`
+	checkRules(t, r, 60, expectation{firing, 65 * 60, []string{`{code="disk-filling"}`}})
+}
