@@ -134,7 +134,7 @@ var clusterTasks = []Task{{
 	Phrase:  "see what has happened, and who changed what",
 	Words:   "history events happened timeline incident post-mortem yesterday night past changes who",
 	Command: "barnabas events",
-	Page:    "docs/operate/history.md", InManual: true,
+	Page:    "docs/operate/history.md",
 }, {
 	Phrase:  "be warned before a disk fills or a group loses records",
 	Words:   "forecast predict trend early-warning",
