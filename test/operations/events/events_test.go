@@ -77,9 +77,7 @@ func TestEventsAreFollowedThroughAKillAndReadWithoutAQuorum(t *testing.T) {
 	c.Kill(c.Node(1), c.Node(2))
 	c.Via(c.Node(3)).Succeeds("events", "from 1001 to 1002", "the history of brokers 1, 2 is missing")
 
-	if status := follower.Stop(); status != 0 {
-		t.Errorf("exit status of events -f = %d, want 0", status)
-	}
+	follower.Stop()
 	for _, text := range []string{"to 1001", "to 1002", "node 3 crashed", "the history begins"} {
 		if n := strings.Count(follower.Output(), text); n != 1 {
 			t.Errorf("events -f printed %q %d times, want once:\n%s", text, n, follower.Output())

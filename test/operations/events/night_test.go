@@ -147,7 +147,7 @@ func (n *night) shortenTheRetention(dashboard *kgo.Client) {
 		}
 		return nil
 	})
-	n.bob.Run("configs unset clicks retention.ms --yes")
+	n.bob.Run("configs alter clicks --delete-config retention.ms --yes")
 
 	dashboard.ResumeFetchTopics("clicks")
 	n.Await("events", "group dashboard lost", "group billing lost")
