@@ -23,7 +23,7 @@ func (s *Service) recordStop() {
 }
 
 // lastSeen returns the time of the previous run's last line if that run recorded no stop, and otherwise 0. A
-// lone broker has no peer to note its absence. What cannot be read only makes the answer 0 or earlier.
+// lone broker has no peer to note its absence. What cannot be read only makes the result 0 or earlier.
 func (s *Service) lastSeen(started int64) int64 {
 	var last eventreq.Event
 	var seen int64
