@@ -233,7 +233,7 @@ func (r *runner) sourceHasNoSchemas(ctx context.Context, source Cluster) bool {
 	if err != nil || len(named) > 0 {
 		return false
 	}
-	return r.link.Consistent || command.Call(ctx, source.Request, originsCommand, struct{}{}, &struct{}{}) == nil
+	return r.link.FollowsCuts() || command.Call(ctx, source.Request, originsCommand, struct{}{}, &struct{}{}) == nil
 }
 
 // listUsers returns the users that have SCRAM credentials.

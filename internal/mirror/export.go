@@ -19,6 +19,7 @@ type exportedLink struct {
 	Topics      map[string]state.TopicID `json:"source_topic_ids"`
 	Reversed    bool                     `json:"reversed,omitempty"`
 	RevokedACLs []uint64                 `json:"revoked_acls,omitempty"`
+	Cuts        state.CutUse             `json:"cuts,omitempty"`
 }
 
 // Export returns the unfinished links to other clusters, with their secrets in the clear.
@@ -34,7 +35,7 @@ func (m *Manager) Export() ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("link %s: %w", name, err)
 		}
-		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]state.TopicID{}, link.Reversed, link.RevokedACLs}
+		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]state.TopicID{}, link.Reversed, link.RevokedACLs, link.Cuts}
 		for _, topic := range current.TopicsOf(link.ID, Mirroring, Paused) {
 			e.Topics[topic] = current.Topics[topic].SourceID
 		}
@@ -55,7 +56,7 @@ func (m *Manager) Import(ctx context.Context, data []byte) (names []string, err 
 	}
 	for _, e := range list {
 		link := state.LinkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Reversed: e.Reversed,
-			RevokedACLs: e.RevokedACLs, Paused: true, Restored: true}
+			RevokedACLs: e.RevokedACLs, Cuts: e.Cuts, Paused: true, Restored: true}
 		if err := link.SetSecrets(m.o.Broker.Config.Load(), e.Secrets); err != nil {
 			return names, err
 		}

@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"barnabas/internal/mirror/mirrorreq"
 	"barnabas/internal/protocol/command"
@@ -15,9 +16,10 @@ type Manager struct {
 	*view
 	runners *runners
 
-	pending     wakeup.Signal            // wakes supervise
-	supervision atomic.Pointer[streak]   // the failures of supervise, which writes it
-	cut         atomic.Pointer[takenCut] // the latest that this controller has taken for other clusters
+	pending     wakeup.Signal             // wakes supervise
+	supervision atomic.Pointer[streak]    // the failures of supervise, which writes it
+	cut         atomic.Pointer[takenCut]  // the latest that this controller has taken for other clusters
+	askedForCut atomic.Pointer[time.Time] // when another cluster last did; serveCut writes it
 }
 
 // register adds the commands that only the active controller serves.

@@ -81,6 +81,9 @@ func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Repor
 	check := plan.ProgressCheck{Awaited: x.after.awaited, Reports: all, SourceLost: true}
 	offsets := x.after.offsets
 	if x.AtPoint == nil {
+		if r.link.Cuts == state.CutsFollowed { // the last cut's offsets may be far older than the records that stay
+			offsets.queue = offsets.withoutCuts
+		}
 		offsets.queue = offsets.queue.Advance(check)
 	}
 	maps.Copy(x.SourceGroups, offsets.queue.Latest.Groups())

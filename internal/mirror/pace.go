@@ -75,7 +75,7 @@ func (r *runner) resting(ctx context.Context) bool {
 func (r *runner) sameCut(ctx context.Context, f *findings) bool {
 	known := f.offsets.cuts.latest
 	if known == nil {
-		return !r.link.Consistent
+		return !r.link.FollowsCuts()
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()

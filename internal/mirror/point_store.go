@@ -131,7 +131,7 @@ func (a *Agent) CleanupLimit(log *storage.Log) int64 {
 		return math.MaxInt64
 	}
 	link := current.Links[t.Link]
-	mayGoBack := t.Rewind || (link.ID == t.LinkID && link.Consistent)
+	mayGoBack := t.Rewind || (link.ID == t.LinkID && link.FollowsCuts())
 	if !mayGoBack || tp.Topic == wire.SchemasTopic {
 		return math.MaxInt64
 	}

@@ -194,7 +194,7 @@ func (r *runner) checkPromotable(f *findings, topics []string, pattern string) e
 
 	// Deleted topics leave no znode, so only the runner that has removed those can tell a link that has lost all
 	// its topics from one with a mistyped pattern.
-	if !r.hadTopics && len(r.manager.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
+	if !r.hadTopics.Load() && len(r.manager.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
 		return fmt.Errorf("the link mirrors no topic; check its pattern, and its ACLs at the source. If all its topics "+
 			"were deleted, end the link with `barnabas mirror delete --name %s --bootstrap-server HOST:PORT`", problem.Quote(r.link.Name))
 	}

@@ -76,7 +76,7 @@ func (m *Manager) checkNotReversal(ctx context.Context, link state.LinkNode, sou
 // it be truncated (invariant 4). The warnings say what the takeover gives up. Offsets cannot show records that
 // were replaced or arrive after this check; see partitionCopy.checkCopied. Even with truncate, `mirror follow`
 // is rejected if it would set records aside while producers write here.
-func (m *Manager) checkTakeover(ctx context.Context, link Link, topics map[string]takeover, truncate bool) (warnings []string, err error) {
+func (m *Manager) checkTakeover(ctx context.Context, link state.LinkNode, topics map[string]takeover, truncate bool) (warnings []string, err error) {
 	var ids []namedTopic
 	wasConsistent := false
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -86,7 +86,7 @@ func (m *Manager) checkTakeover(ctx context.Context, link Link, topics map[strin
 		wasConsistent = wasConsistent || topics[name].wasConsistent
 	}
 
-	if wasConsistent && !link.Consistent {
+	if wasConsistent && !link.FollowsCuts() {
 		warnings = append(warnings, "the source's link from this cluster was consistent, but this link is not, "+
 			"so exactly-once processing would end at its failover; a promotion stays exact, and "+
 			"`mirror update --consistent` changes the link")

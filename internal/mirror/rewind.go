@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/mirrorreq"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
@@ -28,17 +29,36 @@ const (
 	orGiveUp = "`mirror failover --latest` stops going back, and ends exactly-once processing"
 )
 
+// unusableCut is the error of a failover that has no point to go back to, or none that its request accepts.
+type unusableCut struct {
+	reason string
+	advice string // sentences, each followed by a space
+}
+
+func (e unusableCut) Error() string {
+	return fmt.Sprintf("the failover changed nothing: %s. %s%s", e.reason, e.advice, orLatest)
+}
+
+// requiresCut reports whether an operator has asked for a recent cut, with --consistent or --max-age. The failover
+// then changes nothing without one. Any other goes back to a point of whatever age, and keeps all records if it
+// cannot: an old point still has whole transactions, and the later records are set aside, not deleted.
+func requiresCut(link state.LinkNode, request Request) bool {
+	return link.Consistent || (request.MaxAge > 0 && !request.AtLastContact)
+}
+
 // choosePoint returns the point to which a failover takes the topics back, or nil. The error is
 // plan.ErrNotReached if the same request may succeed in a moment.
 func (m *Manager) choosePoint(ctx context.Context, link state.LinkNode, request Request, topics []string,
 	all plan.Reports) (*plan.RecoveryPoint, error) {
 	switch {
-	case !link.Consistent && request.MaxAge > 0:
-		return nil, fmt.Errorf("link %s was created without --consistent, so it has no cut to go back to", link.Name)
-	case !link.Consistent || request.Latest || len(topics) == 0:
+	case !link.Consistent && link.Cuts == "" && request.MaxAge > 0:
+		return nil, fmt.Errorf("link %s follows no cuts, so it has no cut to go back to", link.Name)
+	case request.Latest || len(topics) == 0 || (!link.Consistent && link.Cuts == ""):
 		return nil, nil
-	case request.MaxAge <= 0: // going back discards records, so the request must ask for it
+	case link.Consistent && request.MaxAge <= 0: // going back discards records, so the request must ask for it
 		return nil, fmt.Errorf("link %s is consistent, so its failover needs --max-age or --latest", link.Name)
+	case !link.FollowsCuts():
+		return nil, unusableCut{reason: "the link follows no cuts, because " + link.Cuts.Obstacle()}
 	}
 
 	point, err := m.loadPoint(ctx, link.ID)
@@ -46,7 +66,7 @@ func (m *Manager) choosePoint(ctx context.Context, link state.LinkNode, request 
 		return nil, fmt.Errorf("reading the recovery point: %w", err)
 	}
 	if point == nil {
-		return nil, errors.New("the failover changed nothing: the link has not copied a whole cut yet. " + orLatest)
+		return nil, unusableCut{reason: "the link has not copied a whole cut yet"}
 	}
 
 	current := m.state()
@@ -64,7 +84,7 @@ func (m *Manager) choosePoint(ctx context.Context, link state.LinkNode, request 
 	if request.AtLastContact && !link.Paused { // the source may have run on unseen during a pause
 		contact := lastContact(m.findingsOf(link).contact, all, time.Now())
 		if contact.IsZero() { // the source may have run until now
-			why = " The age counts until now, because the last contact with the source is not known after a restart of the brokers."
+			why = "The age counts until now, because the last contact with the source is not known after a restart of the brokers. "
 		} else {
 			behind = contact.Sub(point.Time)
 		}
@@ -74,17 +94,39 @@ func (m *Manager) choosePoint(ctx context.Context, link state.LinkNode, request 
 	case errors.Is(err, plan.ErrNotReached):
 		return nil, err
 	case err != nil:
-		return nil, fmt.Errorf("the failover changed nothing: it cannot go back to the last cut (%w). %s", err, orLatest)
-	case behind > request.MaxAge:
-		return nil, fmt.Errorf("the failover changed nothing: the last complete cut is from %s, %v ago, and --max-age is %v.%s "+
-			"`--max-age %v` goes back to it, and sets later records aside. %s", point.Time.UTC().Format(time.RFC3339),
-			age.Round(time.Second), request.MaxAge, why, SufficientMaxAge(age), orLatest)
+		return nil, unusableCut{reason: fmt.Sprintf("it cannot go back to the last cut (%v)", err)}
+	case behind > request.MaxAge && requiresCut(link, request):
+		return nil, unusableCut{
+			reason: fmt.Sprintf("the last complete cut is from %s, %v ago, and --max-age is %v",
+				point.Time.UTC().Format(time.RFC3339), age.Round(time.Second), request.MaxAge),
+			advice: fmt.Sprintf("%s`--max-age %v` goes back to it, and sets later records aside. ", why, SufficientMaxAge(age)),
+		}
 	}
 
 	if err := m.checkCoordinators(); err != nil { // the groups could not get the cut's offsets
 		return nil, fmt.Errorf("%w, so %w", err, plan.ErrNotReached)
 	}
 	return point, nil
+}
+
+// previewRewind returns what going back to a point would do to a topic now.
+func (m *Manager) previewRewind(point *plan.RecoveryPoint, current *state.Tree, name string, all plan.Reports) *mirrorreq.RewindStatus {
+	var status mirrorreq.RewindStatus
+	t := current.Topics[name]
+	if !point.Covers(name, t) {
+		return &status
+	}
+
+	partitions := m.partitionsOf(name, t)
+	if err := point.CheckFailover(partitions, current.Topics, all); err != nil && !errors.Is(err, plan.ErrNotReached) {
+		status.Obstacle = err.Error()
+		return &status
+	}
+	for _, tp := range partitions {
+		at, _ := point.Position(tp, t)
+		status.SetAside += max(all[tp].End-at.End, 0)
+	}
+	return &status
 }
 
 // SufficientMaxAge returns a round limit that accepts a cut of this age for at least five more minutes.

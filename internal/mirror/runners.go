@@ -24,13 +24,15 @@ func (rs *runners) update() {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	links := rs.state().Links
+	hadTopics := map[string]bool{} // it outlasts a runner, which the source replaces by turning cuts on or off
 	for id, r := range rs.mu.byLink {
 		link := links[r.link.Name]
 		sameSource := link.Source == r.link.Source && link.Secrets == r.link.Secrets
-		sameFlags := link.Consistent == r.link.Consistent && link.ACLs == r.link.ACLs
+		sameFlags := link.Consistent == r.link.Consistent && link.Cuts == r.link.Cuts && link.ACLs == r.link.ACLs
 		ended := link.ID != id || link.Finished
 		if ended || !sameSource || !sameFlags {
 			r.cancel()
+			hadTopics[id] = r.hadTopics.Load()
 			delete(rs.mu.byLink, id)
 		}
 		r.reassign.Wake()
@@ -38,7 +40,9 @@ func (rs *runners) update() {
 	for _, link := range links {
 		wanted := link.ID != "" && !link.Finished && !link.Restored
 		if wanted && rs.mu.byLink != nil && rs.mu.byLink[link.ID] == nil {
-			rs.mu.byLink[link.ID] = rs.start(link)
+			r := rs.start(link)
+			r.hadTopics.CompareAndSwap(false, hadTopics[link.ID])
+			rs.mu.byLink[link.ID] = r
 		}
 	}
 }

@@ -69,7 +69,6 @@ func rehearse(r rehearsal, further ...func(*regions)) (outcome rehearsalOutcome)
 		brokers = 3
 	}
 	properties := map[string]string{
-		"mirror.cut.interval.ms":                       "2000",
 		"log.retention.ms":                             "604800000",
 		"authorizer.class.name":                        "kafka.security.authorizer.AclAuthorizer",
 		"super.users":                                  "User:ANONYMOUS",
@@ -205,6 +204,8 @@ func (x *regions) startFollowing(c *region, action, pattern string) string {
 		line += " --acls --source " + c.source
 		if x.consistent {
 			line += " --consistent"
+		} else {
+			line += " --without-cuts"
 		}
 	}
 	report := x.must(c, line)

@@ -86,7 +86,7 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 			again.Purpose = fmt.Sprintf("If instead this cluster needs the %d older offsets", missing)
 		}
 		again.Warning = "Records that were purged here on purpose then return. "
-		if c.Link.Consistent { // a cut is complete only with the records that its groups have yet to read
+		if c.Link.FollowsCuts() { // a cut is complete only with the records that its groups have yet to read
 			again.Purpose += ", or their lack keeps the whole link from getting a recovery point (see `mirror status`)"
 		}
 	case remoteTail:

@@ -24,7 +24,8 @@ type Link struct {
 	// RateLimit is in bytes per second and broker. There is none unless it is positive.
 	RateLimit         int64 `json:"rate_limit,omitempty"`
 	ReplicationFactor int   `json:"replication_factor,omitempty"`
-	// Consistent makes the link follow its source's cuts, so that a failover can go back to one.
+	// Consistent makes the link follow its source's cuts, so that a failover can go back to one. In a
+	// status, it is also set while a link does so by default (see LinkNode.Cuts).
 	Consistent bool `json:"consistent,omitempty" since:"2"`
 	// Once is for a source that does not change. The link promotes itself.
 	Once bool `json:"once,omitempty"`
@@ -69,6 +70,8 @@ type LinkNode struct {
 	Truncated bool `json:"truncated,omitempty"`
 	// Converted means that the link became consistent while it ran.
 	Converted bool `json:"converted,omitempty" since:"3"`
+	// Cuts is apart from Link.Consistent so that 0.13.0, which could not turn cuts off, runs the link without them.
+	Cuts CutUse `json:"cuts,omitempty" since:"6"`
 	// Failback means that the clients have left this cluster for the source, and are expected back.
 	Failback bool `json:"failback,omitempty" since:"5"`
 	// Omissions is the abridged list of the last comparison. Ended has what held when topics became writable.
@@ -79,6 +82,7 @@ type LinkNode struct {
 }
 
 // IsStandby reports whether the link is known to be more than a migration, so that clients may move in both directions.
+// Cuts that it follows by default do not show that.
 func (l LinkNode) IsStandby() bool { return l.Consistent || l.Reversed }
 
 // CheckCluster returns an error unless a cluster id is that of the link's source.

@@ -54,7 +54,7 @@ func (s *Tree) HasReplaceableShares(topic string) bool {
 func (s *Tree) LinksWithPoints() map[string]bool {
 	ids := map[string]bool{}
 	for _, link := range s.Links {
-		if link.Consistent && !link.Finished {
+		if link.FollowsCuts() && !link.Finished {
 			ids[link.ID] = true
 		}
 	}

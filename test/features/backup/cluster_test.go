@@ -195,4 +195,5 @@ func TestRestoredLinksStayPaused(t *testing.T) {
 	fixture.Equal(t, drill.Read("t", 0), "0:a=1")
 	drill.Run("mirror resume --name in")
 	drill.Await("get-offsets --topic t", "t:0:2")
+	drill.Await("mirror status --name in", "The recovery point is")
 }

@@ -40,7 +40,7 @@ func drillFailoverAndFailback(t *testing.T, round int) {
 	standby := fixture.Start(t, 3, fixture.With("default.replication.factor=3", "min.insync.replicas=2"))
 	b := bank.New(bank.Options{Replicas: 1})
 	run := primary.StartBank(b)
-	standby.Run("mirror create --name primary --topics bank-.* --source " + primary.Bootstrap)
+	standby.Run("mirror create --without-cuts --name primary --topics bank-.* --source " + primary.Bootstrap)
 	fixture.Check(t, run.Await(6))
 	run.Stop()
 
@@ -66,7 +66,7 @@ func drillFailoverAndFailback(t *testing.T, round int) {
 	skipsNothing(t, b, standby)
 
 	primary.Start(primary.Nodes...)
-	primary.Run("mirror follow --name standby --truncate --topics bank-.* --source " + standby.Bootstrap)
+	primary.Run("mirror follow --without-cuts --name standby --truncate --topics bank-.* --source " + standby.Bootstrap)
 	// The bank's members stay in their groups for a session timeout, which a promotion would wait for.
 	primary.Run("mirror failover --name standby")
 	skipsNothing(t, b, primary)

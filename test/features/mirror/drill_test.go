@@ -27,7 +27,7 @@ func runDrill(t *testing.T) drill {
 	writeBatches(d.primary, "t-in", "a")
 	d.finishInput(d.primary, 1)
 	writeBatches(d.primary, "t-in", "b", "c")
-	createLink(d.standby, "t", d.primary)
+	createLink(d.standby, "t", d.primary, "--without-cuts") // a cut would bring its own offsets
 	awaitValues(d.standby, "t-in", "a b c")
 	d.standby.Succeeds("mirror failover --name t")
 	writeBatches(d.standby, "t-out", "B C")

@@ -36,7 +36,7 @@ func TestFollowLeavesAClusterInUseAlone(t *testing.T) {
 			}
 		}
 	})
-	follow := "mirror follow --truncate --name standby --topics t --source " + standby.Bootstrap
+	follow := "mirror follow --truncate --without-cuts --name standby --topics t --source " + standby.Bootstrap
 	primary.Fails(follow, "changed nothing", "producers are writing to this cluster (t)")
 	stop()
 	producing.Wait()

@@ -83,7 +83,7 @@ func TestASourceThatIsLostDuringASyncLeavesTrueFindings(t *testing.T) {
 	writeBatches(from, "t", "a b")
 	commit(from, "g", "t", 1)
 	const unknown = "could not be compared"
-	fixture.Lacks(t, to.Succeeds("mirror create --name t --topics t.* --source "+front.address.String()), unknown)
+	fixture.Lacks(t, to.Succeeds("mirror create --without-cuts --name t --topics t.* --source "+front.address.String()), unknown)
 	to.AwaitCommitted("g", "t", 1)
 
 	// One sync finds a new topic, and an offset that waits for it. The topic makes it compare the ACLs again.

@@ -39,7 +39,7 @@ func TestTheRecoveryPointGoesOnThroughOrdinaryWork(t *testing.T) {
 	}
 	commit(primary, "g", "t-clock", 0)
 	openLongTransaction(primary, "t-table", "g")
-	createLink(standby, "t", primary)
+	createLink(standby, "t", primary, "--without-cuts")
 	standby.Succeeds("mirror update --name t --consistent")
 	advances("the first copy of a compacted topic")
 

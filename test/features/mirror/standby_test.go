@@ -26,7 +26,7 @@ func TestFailoverAndReversal(t *testing.T) {
 	open := primary.Client(kgo.TransactionalID("open"), kgo.TransactionTimeout(5*patience))
 	fixture.Check(t, open.BeginTransaction())
 	fixture.Check(t, open.ProduceSync(primary.Context(), &kgo.Record{Topic: "t", Value: []byte("aborted")}).FirstErr())
-	createLink(standby, "t", primary)
+	createLink(standby, "t", primary, "--without-cuts")
 	awaitEqual(standby, primary, "t", 1)
 	standby.Succeeds("mirror pause --name t")
 	writeBatches(primary, "t", "lost1", "lost2")
@@ -156,7 +156,7 @@ func TestATruncatedSourceStopsThePartition(t *testing.T) {
 	fixture.Check(t, contains(series, `barnabas_mirror_stopped_partitions{link="t",topic="t-shorter"} 1`))
 	awaitValues(to, "t-rewritten", "a b c d")
 
-	to.Succeeds("mirror failover --name t --topics t-shorter")
+	to.Succeeds("mirror failover --name t --topics t-shorter --latest")
 	to.Succeeds("mirror resume --name t --truncate")
 	awaitValues(to, "t-rewritten", "a b x y z")
 	writeBatches(to, "t-shorter", "e")

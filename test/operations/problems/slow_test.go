@@ -72,7 +72,7 @@ func TestOffsetsThatALinkHoldsBackShowEverywhereAndClear(t *testing.T) {
 		codes: []string{"mirror-offsets-behind"}, state: "healthy",
 		cause: func(o observer) {
 			source.Commit("app", "orders", 0, 2)
-			o.Run("mirror create --name east --topics orders --source " + source.Bootstrap)
+			o.Run("mirror create --without-cuts --name east --topics orders --source " + source.Bootstrap)
 		},
 		check: explains("mirror-offsets-behind", "orders-0"),
 		cure:  func(observer) { commit(t, source.User, producer, "orders") },
