@@ -106,7 +106,8 @@ func (m *Manager) checkReaders(ctx context.Context, a addition) error {
 		principal, topic, doubt, remedy)
 }
 
-// checkSchemas rejects a link between two clusters with registries, unless the schemas come along or were copied.
+// checkSchemas rejects a link between two clusters with registries, unless the schemas come along or are being copied.
+// A copy that was cut over does not count, because each registry has given out ids of its own since.
 func (m *Manager) checkSchemas(ctx context.Context, a addition) error {
 	hasTopic := m.o.Broker.Metadata.Topic(wire.SchemasTopic) != nil
 	hasRegistry := hasTopic || m.o.Broker.Config.Load().String("schema.registry.listen") != ""
@@ -132,11 +133,11 @@ func (m *Manager) checkSchemas(ctx context.Context, a addition) error {
 
 	matches, _ := state.Matcher(a.link.Topics) // it was validated
 	comesAlong := matches(wire.SchemasTopic) && !hidden && (!hasTopic || m.takesSchemasBack(ctx, a, from))
-	if comesAlong || m.mirrorsSchemasOf(a.link.Cluster) || m.o.SchemaCopy(ctx).Begun {
+	if comesAlong || m.mirrorsSchemasOf(a.link.Cluster) || m.o.SchemaCopy(ctx).Open {
 		return nil
 	}
 
-	remedy := "first run `barnabas schemas copy --from SOURCE_REGISTRY_URL --bootstrap-server HOST:PORT`"
+	remedy := "first run `barnabas schemas copy --from SOURCE_REGISTRY_URL --bootstrap-server HOST:PORT` without --cutover"
 	if hidden && !hasTopic {
 		remedy = "let the link's user read " + wire.SchemasTopic + " and have --topics match it"
 	} else if !hasTopic {
@@ -224,7 +225,8 @@ func (m *Manager) admitPattern(ctx context.Context, link state.LinkNode, request
 	return m.admit(ctx, link, request, source, topics)
 }
 
-// preview serves PreviewCommand: it returns the error that admit would give a create, follow or update.
+// preview serves PreviewCommand: it returns the error that a create, follow or update would get from admit, or for
+// its credentials.
 func (m *Manager) preview(ctx context.Context, request Request) ([]LinkStatus, error) {
 	if err := m.ready(ctx); err != nil {
 		return nil, err
@@ -232,13 +234,17 @@ func (m *Manager) preview(ctx context.Context, request Request) ([]LinkStatus, e
 
 	asked := request.Link
 	link, exists := m.state().Links[asked.Name]
-	if exists && (link.Kind != KafkaKind || asked.Topics == "" && asked.Source == "") {
+	if exists && link.Kind != KafkaKind {
 		return nil, nil
 	}
 	if request.Secrets != nil || cmp.Or(asked.Source, link.Source) != link.Source { // stored credentials go to no other address
-		if err := link.SetSecrets(m.o.Broker.Config.Load(), request.Secrets); err != nil {
+		if err := m.replaceSecrets(&link, link, request.Secrets); err != nil {
 			return nil, err
 		}
+	}
+	addsNoTopics := asked.Topics == "" && (asked.Source == "" || !request.Reverse)
+	if exists && addsNoTopics {
+		return nil, nil
 	}
 	link.Name, link.Kind = asked.Name, KafkaKind
 	link.Source, link.Topics = cmp.Or(asked.Source, link.Source), cmp.Or(asked.Topics, link.Topics)

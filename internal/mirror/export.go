@@ -44,11 +44,19 @@ func (m *Manager) Export() ([]byte, error) {
 	return json.Marshal(list)
 }
 
+// decodeLinks reads what Export has returned. A backup from before links were saved has no data.
+func decodeLinks(data []byte) (list []exportedLink, err error) {
+	if len(data) > 0 {
+		err = json.Unmarshal(data, &list)
+	}
+	return list, err
+}
+
 // Import adds exported links once their topics are restored. They are paused, and contact nobody
 // until they are resumed. Active controller only.
 func (m *Manager) Import(ctx context.Context, data []byte) (names []string, err error) {
-	var list []exportedLink
-	if err := json.Unmarshal(data, &list); err != nil {
+	list, err := decodeLinks(data)
+	if err != nil {
 		return nil, err
 	}
 	if err := m.ready(ctx); err != nil {

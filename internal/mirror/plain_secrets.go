@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,27 +19,45 @@ const encryptionInterval = 5 * time.Second
 var errPlainSecret = errors.New("ZooKeeper would store the link's credentials in clear text; " +
 	"set the same password.encoder.secret on all brokers of this cluster, and restart them first")
 
-// CheckImport returns an error if [Manager.Import] would store credentials in clear text.
-func (m *Manager) CheckImport(data []byte) error {
-	if len(data) == 0 {
-		return nil
-	}
-	var list []exportedLink
-	if err := json.Unmarshal(data, &list); err != nil {
+// replaceSecrets sets a link's credentials, unless they would be stored in clear text. A link that has such
+// credentials already, as old shows, may still follow again or get a new password.
+func (m *Manager) replaceSecrets(link *state.LinkNode, old state.LinkNode, secrets map[string]string) error {
+	if err := link.SetSecrets(m.o.Broker.Config.Load(), secrets); err != nil {
 		return err
 	}
-
-	for _, e := range list {
-		var link state.LinkNode
-		err := link.SetSecrets(m.o.Broker.Config.Load(), e.Secrets)
-		if link.StoresPlainSecret() {
-			err = errPlainSecret
-		}
-		if err != nil {
-			return fmt.Errorf("the backup has the link %s: %w", e.Link.Name, err)
-		}
+	if link.StoresPlainSecret() && !old.StoresPlainSecret() {
+		return errPlainSecret
 	}
 	return nil
+}
+
+// CheckImport returns an error if [Manager.Import] would store credentials in clear text.
+func (m *Manager) CheckImport(data []byte) error {
+	list, err := decodeLinks(data)
+	for _, e := range list {
+		if err := m.replaceSecrets(&state.LinkNode{}, state.LinkNode{}, e.Secrets); err != nil {
+			return importError(e.Link.Name, err)
+		}
+	}
+	return err
+}
+
+// LinkWithLogin returns the name of an exported link that only brokers with password.encoder.secret import, or "".
+func LinkWithLogin(data []byte) (string, error) {
+	list, err := decodeLinks(data)
+	for _, e := range list {
+		if state.NeedEncryption(e.Secrets) {
+			return e.Link.Name, nil
+		}
+	}
+	return "", err
+}
+
+// PlainImportError returns the error of [Manager.CheckImport] for such a link.
+func PlainImportError(link string) error { return importError(link, errPlainSecret) }
+
+func importError(link string, err error) error {
+	return fmt.Errorf("the backup has the link %s: %w", link, err)
 }
 
 // encryption is the state of the attempts to encrypt credentials. It belongs to supervise.

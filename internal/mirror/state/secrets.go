@@ -25,13 +25,15 @@ func (l *LinkNode) SetSecrets(c *config.Broker, secrets map[string]string) error
 	return err
 }
 
-// StoresPlainSecret reports whether a SASL login or a private key is stored without encryption. AWS_MSK_IAM
-// without a secret key does not count, since it uses the broker's own credentials.
+// StoresPlainSecret reports whether secrets that need encryption are stored without it.
 func (l LinkNode) StoresPlainSecret() bool {
 	var secrets map[string]string
-	if l.Encrypted || json.Unmarshal([]byte(l.Secrets), &secrets) != nil {
-		return false
-	}
+	return !l.Encrypted && json.Unmarshal([]byte(l.Secrets), &secrets) == nil && NeedEncryption(secrets)
+}
+
+// NeedEncryption reports whether secrets have a SASL login or a private key. AWS_MSK_IAM without a secret key
+// does not count, since it uses the broker's own credentials.
+func NeedEncryption(secrets map[string]string) bool {
 	usesRole := secrets["sasl.mechanism"] == "AWS_MSK_IAM" && secrets["awsSecretAccessKey"] == ""
 	hasLogin := secrets["sasl.mechanism"] != "" && !usesRole
 	return hasLogin || secrets["ssl.keystore.key"] != ""

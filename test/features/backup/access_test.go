@@ -84,11 +84,13 @@ func TestARestoreStoresNoLinksPasswordInClearText(t *testing.T) {
 
 	restore := "restore --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
 	c := fixture.Single(t, small()...)
+	c.Fails(restore+" --dry-run", "link in", "clear text", "password.encoder.secret")
 	c.Fails(restore, "link in", "clear text", "password.encoder.secret")
 
 	n := c.Node(1)
 	n.Stop()
 	n.Properties = append(n.Properties, encoder)
 	c.Start(n)
+	fixture.Lacks(t, c.Succeeds(restore+" --dry-run", "would restore t"), "password.encoder.secret")
 	c.Succeeds(restore, "mirror resume")
 }

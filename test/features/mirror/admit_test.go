@@ -111,6 +111,12 @@ func TestALinkGivesNoRecordAnothersSchema(t *testing.T) {
 	copied, _ := withRegistry()
 	copied.Run("schemas copy --from " + registry)
 	copied.Succeeds(create + "orders")
+
+	// After the cutover, both registries give out ids. Another copy compares them, and stops that.
+	copied.Run("schemas copy --cutover --from " + registry)
+	expectRejection(copied, "mirror update l --topics orders,invoices", "a record of invoices", "without --cutover")
+	copied.Run("schemas copy --yes --from " + registry)
+	copied.Succeeds("mirror update l --topics orders,invoices")
 }
 
 func TestTheCommandsOptionsWorkWithThePreviousRelease(t *testing.T) {

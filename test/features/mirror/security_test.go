@@ -207,10 +207,10 @@ func TestTheCopyOfADeletedTopicKeepsItsDenies(t *testing.T) {
 }
 
 // loginSource returns a source with the topic t, and the options with which a link logs in to it.
-func loginSource(t *testing.T) (from fixture.User, login string) {
+func loginSource(t *testing.T, more ...string) (from fixture.User, login string) {
 	addr := "127.0.0.1:" + real.FreePort(t)
-	from, _ = single(t, "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+addr, "sasl.enabled.mechanisms=PLAIN",
-		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+plainModule+`user_link="secret";`)
+	from, _ = single(t, append(more, "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+addr, "sasl.enabled.mechanisms=PLAIN",
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+plainModule+`user_link="secret";`)...)
 	from.CreateTopic("t", 1)
 	writeBatches(from, "t", "a")
 	return from, " --source " + addr + " --source-config " + fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT",
@@ -241,7 +241,9 @@ func TestAnUpdateStoresNoCredentialsInClear(t *testing.T) {
 	to := connect(t, fixture.Single(t, "offsets.topic.num.partitions=2").Bootstrap)
 	createLink(to, "t", from)
 
-	to.Fails("mirror update --name t"+login, "in clear text", "password.encoder.secret")
+	for _, line := range []string{"update --name t", "update --name t --dry-run", "create --name other --topics u --dry-run"} {
+		to.Fails("mirror "+line+login, "in clear text", "password.encoder.secret")
+	}
 	fixture.Lacks(t, to.Output("mirror status"), "in clear text")
 }
 
