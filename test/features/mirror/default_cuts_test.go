@@ -4,6 +4,8 @@ package mirror
 
 import (
 	"errors"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"barnabas/internal/mirror/plan"
@@ -14,6 +16,15 @@ import (
 
 func TestADefaultLinkThatLagsKeepsTransactionsWhole(t *testing.T) {
 	t.Parallel()
+	failOverAtRandom(t)
+}
+
+// failOverAtRandom kills the primary of a default link at a random point of the bank's work, and resumes that at the standby.
+func failOverAtRandom(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	random := rand.New(rand.NewPCG(seed, 0))
+
 	primary, standby := fixture.Start(t, 1), fixture.Start(t, 1)
 	b := bank.New(bank.Options{Replicas: 1})
 	run := primary.StartBank(b)
@@ -21,11 +32,17 @@ func TestADefaultLinkThatLagsKeepsTransactionsWhole(t *testing.T) {
 	standby.Run("mirror create --name primary --topics bank-.* --source " + primary.Bootstrap)
 	standby.Await("mirror status", "The recovery point is")
 
-	standby.Run("mirror update --name primary" + slowLink)
-	fixture.Check(t, run.Await(6))
+	// The bank writes more than the lower limits, so the link falls behind by different amounts in each topic.
+	standby.Run(fmt.Sprint("mirror update --name primary --rate-limit ", 400<<random.IntN(8)))
+	fixture.Check(t, run.Await(1+random.IntN(12)))
 	primary.Node(1).Kill()
 	run.Stop()
-	fixture.Contains(t, standby.Run("mirror failover --name primary --dry-run"), "s old) set aside (", "at present)")
+	if random.IntN(4) == 0 { // the standby then knows the source only from the stored point
+		standby.Node(1).Kill()
+		standby.Start(standby.Node(1))
+	}
+
+	standby.Await("mirror failover --name primary --dry-run", "s old) set aside (", "at present)")
 	fixture.Contains(t, standby.Run("mirror failover --name primary --timeout 2m"), "The failover went back to the cut of")
 	isExact(t, b, standby)
 }
@@ -74,4 +91,18 @@ func TestADefaultLinkWithoutAPointFailsOverWithItsSafeOffsets(t *testing.T) {
 	standby.Succeeds("mirror failover --name t", "went back to no cut: the link has not copied a whole cut yet")
 	awaitValues(standby, "t", "a b")
 	standby.AwaitCommitted("g", "t", 1)
+}
+
+func TestALinkWhoseUserMayNotAskForCutsWorksWithoutThem(t *testing.T) {
+	t.Parallel()
+	from, login := loginSource(t, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")
+	from.Succeeds("acls --add --allow-principal User:link --operation Read --operation DescribeConfigs --topic t")
+	from.Succeeds("acls --add --allow-principal User:link --operation Describe --group *")
+	commit(from, "g", "t", 1)
+
+	to, _ := single(t)
+	to.Succeeds("mirror create --name t --topics t --without-acls"+login, "lacks Describe on the source cluster", "part of a transaction")
+	to.AwaitCommitted("g", "t", 1)
+	promoteLink(to, "t")
+	awaitValues(to, "t", "a")
 }
