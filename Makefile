@@ -11,7 +11,7 @@
 #   make image-testcontainers   the image for Testcontainers, in dist/; needs apt-get
 #
 # Check
-#   make check            format, vet, staticcheck, lint, and types on every platform; needs npm for the web UI
+#   make check            format, vet, staticcheck, go fix, lint, and types on every platform; needs npm for the web UI
 #   make check-format     only gofmt
 #   make lint             only the lint test and the web UI's checks
 #   make cross            compile for each of PLATFORMS
@@ -98,8 +98,9 @@ check: check-format lint
 	go test -count=1 -vet=off -timeout 1h ./test/packaging/platforms
 	go vet -tags $(TAGS_ALL) ./...
 	go tool staticcheck -tags $(TAGS_ALL) ./...
-	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" .
-	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" .
+	go fix -diff -tags $(TAGS_ALL) ./...
+	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" . && go fix -diff .
+	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" . && go fix -diff .
 	bash -n bench/setup
 	for script in test/packaging/containers/{setup*,cluster,boot,bin/*} packaging/testcontainers/*; do bash -n $$script || exit 1; done
 	bash -n packaging/run-cluster

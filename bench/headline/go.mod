@@ -11,9 +11,9 @@ require (
 )
 
 require (
-	github.com/klauspost/compress v1.21.0 // indirect
-	github.com/nats-io/nkeys v0.4.16 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
+	github.com/nats-io/nkeys v1.0.0 // indirect
 	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/pierrec/lz4/v4 v4.2.1 // indirect
-	golang.org/x/crypto v0.57.0 // indirect
+	golang.org/x/crypto v0.62.0 // indirect
 )

@@ -158,6 +158,7 @@ func TestPatternsOfECMAScriptAndJava(t *testing.T) {
 		{`^(?<first>a|b)\k<first>(?<!bb)$`, `"aa"`, `"ab"  "bb"`},
 		{`^\p{Alnum}[\p{Punct}]\Q.*\E$`, `"a$.*"`, `"é$.*"  "a$ab"`},
 		{`^(?=a)\p{Alnum}++\d?$`, `"a1"`, `"b"`},
+		{`^(?!0)\d\-[\w-.]+\@$`, `"1-a.b@"`, `"0-a@"`}, // valid in Java, and in ECMAScript without its flag u
 		{`(?i)\bab\b`, `"x AB"`, `"xAB"`},
 	} {
 		expectVerdicts(t, `{"pattern":`+treeStyle{}.print(c.pattern)+`}`, c.valid, c.invalid)

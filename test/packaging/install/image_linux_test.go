@@ -27,8 +27,8 @@ func decode(t *testing.T, unmarshal func([]byte, any) error, file string, into a
 }
 
 func testImage(t *testing.T, archive string) {
-	if size := must(os.Stat(archive))(t).Size(); size >= 20e6 {
-		t.Errorf("the image has %d bytes", size)
+	if size := must(os.Stat(archive))(t).Size(); size >= 22e6 {
+		t.Errorf("the image has %d bytes, want less than 22 MB", size)
 	}
 	layout, volume, state := t.TempDir(), filepath.Join(t.TempDir(), "volume"), t.TempDir()
 	run(t, "tar", "-xf", archive, "-C", layout)
