@@ -336,3 +336,115 @@ func cleanedBefore(found map[wire.TopicPartition]int64, tp wire.TopicPartition) 
 	}
 	return -1
 }
+
+// The parts of the memory limit that the cleaner's offset maps may take. While a map grows,
+// it needs half as much again.
+const (
+	defaultMapShare = config.OffsetMapShare
+	largestMapShare = 3
+)
+
+// offsetMapBytes returns the memory for the offset maps of log.cleaner.threads. A smaller map
+// only costs more passes, whereas a map that does not fit ends the process at every restart.
+func (m *Manager) offsetMapBytes(b *config.Broker) int64 {
+	const key = "log.cleaner.dedupe.buffer.size"
+	wanted := b.Int64(key)
+	if m.o.MemoryLimit <= 0 {
+		return wanted
+	}
+	if !b.IsSet(key) {
+		return min(wanted, m.o.MemoryLimit/defaultMapShare)
+	}
+	most := m.o.MemoryLimit / largestMapShare
+	if wanted > most {
+		m.o.Logger.Warn("log.cleaner.dedupe.buffer.size exceeds a third of the memory limit; using that third",
+			"configured_bytes", wanted, "used_bytes", most)
+	}
+	return min(wanted, most)
+}
+
+func (m *Manager) cleanerThreads(b *config.Broker) int {
+	return b.CleanerThreads(config.Machine{Cores: m.o.Cores, MemoryLimit: m.o.MemoryLimit})
+}
+
+// CompactionDelay is why a log has records that are older than max.compaction.lag.ms and not compacted.
+type CompactionDelay int8
+
+// The delays.
+const (
+	NotDelayed CompactionDelay = iota
+	CleanerDisabled
+	InActiveSegment // which only an append rolls
+	BehindOpenTransaction
+	CleanerBehind // it is busy, has failed on the log, or lacks disk space
+)
+
+// CompactionDelay reports whether a log is past its max.compaction.lag.ms. A log that is not
+// loaded counts as on time, so that idle logs stay closed.
+func (m *Manager) CompactionDelay(l *Log, now time.Time) CompactionDelay {
+	c, b := l.config.Load(), m.config.Load()
+	bounded := c.Compact && c.MaxCompactionLagMs < math.MaxInt64/2
+	if !bounded || l.state.Load() != loaded || !l.dir().Online() {
+		return NotDelayed
+	}
+	// The cleaner looks only this often, so a shorter delay is how it normally works.
+	lag := c.MaxCompactionLagMs + min(b.Int64("log.cleaner.backoff.ms"), math.MaxInt64/2)
+	segments := l.segments.All()
+	oldest := max(segment.Floor(segments, max(l.cleaned.Load(), l.segments.Start())), 0)
+	switch {
+	case !segments[oldest].Overdue(lag, now.UnixMilli()):
+		return NotDelayed
+	case !b.Bool("log.cleaner.enable"):
+		return CleanerDisabled
+	case oldest == len(segments)-1:
+		return InActiveSegment
+	case l.UnstableRecords() > 0 && l.LastStableOffset() < segments[oldest+1].Base:
+		return BehindOpenTransaction
+	}
+	return CleanerBehind
+}
+
+// CleanerStats is the state of compaction.
+type CleanerStats struct {
+	// SinceLastRun is the time since a thread last looked for a log to compact,
+	// and MaxDirtyPercent the largest dirty share that it saw.
+	SinceLastRun    time.Duration
+	MaxDirtyPercent int
+	Uncleanable     []Uncleanable // for each log directory
+}
+
+// Uncleanable counts the partitions whose compaction failed, and their dirty bytes.
+type Uncleanable struct {
+	Dir               string
+	Partitions, Bytes int64
+}
+
+// CleanerStats returns false if the cleaner has never run.
+func (m *Manager) CleanerStats() (CleanerStats, bool) {
+	k := m.cleaner
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s := CleanerStats{SinceLastRun: m.o.Now().Sub(k.mu.lastRun), MaxDirtyPercent: int(100 * k.mu.maxDirty)}
+	for _, d := range m.dirs {
+		u := Uncleanable{Dir: d.Path()}
+		for l := range k.mu.uncleanable {
+			if l.dir() == d {
+				u.Partitions++
+				u.Bytes += l.dirtyBytes()
+			}
+		}
+		s.Uncleanable = append(s.Uncleanable, u)
+	}
+	return s, !k.mu.lastRun.IsZero()
+}
+
+// dirtyBytes is the size of a loaded log's inactive segments that await compaction.
+func (l *Log) dirtyBytes() (n int64) {
+	segments := l.segments.All()
+	for i := 1; i < len(segments); i++ {
+		if segments[i].Base > l.cleaned.Load() {
+			n += segments[i-1].Size.Load()
+		}
+	}
+	return n
+}

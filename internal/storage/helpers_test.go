@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -13,15 +14,16 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/disk"
+	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
 	"barnabas/test/support/race"
 	"barnabas/test/support/testseed"
+
+	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) {
@@ -283,4 +285,29 @@ func replaceFS(t testing.TB, d *logDir, fsys vfs.FS) {
 	must(t, d.Disk.Close())
 	*d.Disk = *disk.New(fsys, d.Path(), d.log, d.wakeFlusher) // in place: each log has the pointer
 	must(t, d.Disk.Open())
+}
+
+// dump shows the segments and producers of a log, for a failed run.
+func (l *Log) dump() string {
+	out := ""
+	for _, p := range l.mu.producers.Describe() {
+		out += fmt.Sprintf("producer %+v\n", p)
+	}
+	offs, _ := l.snapshots().Offsets()
+	out += fmt.Sprintf("snapshots %v recovery %d\n", offs, l.recovery.Load())
+	for _, s := range l.segments.All() {
+		out += fmt.Sprintf("seg %d size %d max %d@%d known %v lastTime %d active %v\n", s.Base, s.Size.Load(), s.MaxTimestamp.Load(), s.MaxOffset.Load(), s.KnownMax.Load(), s.LastTimeEntry, s.Active.Load())
+		var e [segment.TimeEntry]byte
+		st := s.Times.State.Load()
+		for i := 0; i < s.Times.Count(); i++ {
+			s.Times.Entry(st, i, e[:])
+			out += fmt.Sprintf("  time %d@%d\n", binary.BigEndian.Uint64(e[:]), s.Base+int64(binary.BigEndian.Uint32(e[8:])))
+		}
+		st = s.Offsets.State.Load()
+		for i := 0; i < s.Offsets.Count(); i++ {
+			s.Offsets.Entry(st, i, e[:])
+			out += fmt.Sprintf("  offset %d@%d\n", s.Base+int64(binary.BigEndian.Uint32(e[:])), binary.BigEndian.Uint32(e[4:]))
+		}
+	}
+	return out
 }

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -17,6 +20,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
@@ -649,5 +653,29 @@ func TestANewLogCostsTheSameHoweverManyThereAre(t *testing.T) {
 	}
 	if count["/a"] != 3010 || count["/b"] != 3010 || count["/c"] != 3010 {
 		t.Errorf("logs by directory = %v, want 3010 in each", count)
+	}
+}
+
+func TestSortedLogsFollowTheTable(t *testing.T) {
+	random := seed(t)
+	table := map[wire.TopicPartition]*Log{}
+	var sorted sortedLogs
+	var got, want []*Log
+	for round := range 300 {
+		for range random.IntN(12) {
+			tp := wire.TopicPartition{Topic: strconv.Itoa(random.IntN(4)), Partition: random.Int32N(12)}
+			if table[tp] = (&Log{tp: tp}); random.IntN(2) == 0 {
+				delete(table, tp)
+			}
+			sorted.invalidate(tp)
+		}
+		next := sorted.of(table)
+		if !slices.Equal(got, want) {
+			t.Fatalf("round %d modified the previous result", round)
+		}
+		got, want = next, slices.SortedFunc(maps.Values(table), func(a, b *Log) int { return checkpoint.ComparePartitions(a.tp, b.tp) })
+		if !slices.Equal(got, want) {
+			t.Fatalf("round %d: the list differs from the table", round)
+		}
 	}
 }

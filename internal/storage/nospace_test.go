@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -102,5 +103,28 @@ func TestAfterAnEarlierFailureOfTheFileSystemEachLogIsFsynced(t *testing.T) {
 		if err := m.Close(); syncs != 1 || err != nil {
 			t.Errorf("our bytes failed: %t; %d syncs of the file system, error %v", ours, syncs, err)
 		}
+	}
+}
+
+func TestAShutdownOnAFullDiskFsyncsEveryLogAndIsNotMarkedClean(t *testing.T) {
+	mem := vfs.NewMem()
+	c := newClock()
+	full := false
+	m := open(t, options(t, vfs.NewFaulty(mem, func(op vfs.Op, _ string, _ int) error {
+		if full && op == vfs.OpWrite {
+			return syscall.ENOSPC
+		}
+		return nil
+	}), c))
+	logs := quietLogs(t, m, c)
+	full = true
+	must(t, m.Close())
+	for _, l := range logs {
+		if l.FlushedOffset() != 1 {
+			t.Fatalf("%s is flushed up to offset %d", l.tp, l.FlushedOffset())
+		}
+	}
+	if list(t, mem, "/d")[layout.CleanFile] {
+		t.Error("the shutdown is marked clean although the indexes were not written")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -357,3 +358,34 @@ func (l *Log) StoredEpoch() int32 {
 	}
 	return l.LatestEpoch()
 }
+
+// Shortened loads the log, and reports whether it has ended below the offset of the last
+// clean shutdown ever since. [Survey] cannot see that in a log that is not loaded.
+func (l *Log) Shortened() bool {
+	if l.ready() != nil {
+		return false
+	}
+	if l.EndOffset() >= l.endAtShutdown.Load() {
+		l.ForgetShortened()
+	}
+	return l.endAtShutdown.Load() > 0
+}
+
+// ForgetShortened makes Shortened report false from now on.
+func (l *Log) ForgetShortened() { l.endAtShutdown.Store(-1) }
+
+// tailLoss is how much loading has found wrong with the end of a log. Each degree includes those before it.
+type tailLoss int32
+
+const (
+	tailDropped tailLoss = iota + 1 // recovery has removed batches, which may have been acknowledged
+	tailCorrupt                     // and they were more than a write that a crash cut short
+	tailDamaged                     // and a power loss does not explain them either
+)
+
+// lostTail is the worst tailLoss of a log. Only its loader raises it.
+type lostTail struct{ worst atomic.Int32 }
+
+func (t *lostTail) raise(to tailLoss) { t.worst.Store(max(t.worst.Load(), int32(to))) }
+
+func (t *lostTail) atLeast(loss tailLoss) bool { return t.worst.Load() >= int32(loss) }

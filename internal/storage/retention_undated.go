@@ -2,6 +2,9 @@ package storage
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
@@ -94,4 +97,30 @@ func (l *Log) writeRuns(runs [][]byte, whole segment.Summary) (info AppendInfo, 
 	}
 	info.FirstOffset, info.MaxTimestamp = whole.First, whole.MaxTs
 	return info, nil
+}
+
+// keepModTime gives a segment's file its earlier modification time, by which retention expires
+// records without timestamps. Only a file's owner may do that, and some file systems cannot. The
+// later time then merely delays retention.
+func (d *logDir) keepModTime(name string, t time.Time) error {
+	err := d.FS().SetModTime(name, t)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) {
+		d.log.Debug("failed to keep the modification time", "file", name, "err", err)
+		return nil
+	}
+	return err
+}
+
+// correctModTime follows a write to a segment without timestamps. If the machine's clock is behind,
+// the segment would otherwise expire as soon as that is corrected.
+func (d *logDir) correctModTime(s *segment.Segment) {
+	now := d.now()
+	stamp := d.stamp(now)
+	if !stamp.After(now) {
+		return
+	}
+
+	if err := d.keepModTime(s.Path(), stamp); err != nil { // the write itself has succeeded
+		d.events.Warn("failed to correct the modification time", "file", s.Path(), "err", err)
+	}
 }

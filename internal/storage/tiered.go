@@ -34,7 +34,7 @@ func (l *Log) ExpiredBelow(limits Limits) (int64, error) {
 	defer l.maintenance.Unlock()
 	end, segs := l.segments.End(), l.segments.All()
 	reasons, err := l.expired(limits.expiry(), l.dir().now().UnixMilli(), segs, end)
-	if errors.Is(err, segment.ErrStale) { // see removed_segment.go
+	if errors.Is(err, segment.ErrStale) { // see removed.go
 		for _, s := range l.removedSegments() {
 			err = l.inspectHeld(s.Base)
 		}
