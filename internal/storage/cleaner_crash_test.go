@@ -21,8 +21,10 @@ func crashAt(t *testing.T, m *Manager, l *Log, mem *vfs.Mem, c *clock, how vfs.C
 		return nil
 	}))
 	cleanAll(t, m)
-	if clone == nil {
+	if file == "" {
 		clone = mem.CrashClone(how, nil)
+	} else if clone == nil {
+		t.Fatalf("no crash: compaction has renamed no file that ends in %s", file)
 	}
 	cfg, o := l.Config(), options(t, clone, c)
 	if how != vfs.KillProcess {
@@ -62,7 +64,7 @@ func TestAKillDuringCompactionAndThenAPowerLossLeaveNoDamage(t *testing.T) {
 	cleanAll(t, m)
 	must(t, m.Close())
 
-	rng := seed(t)
+	rng, powerLosses := seed(t), 0
 	for _, disk := range killed {
 		var lost []*vfs.Mem
 		m := open(t, options(t, vfs.NewFaulty(disk, func(op vfs.Op, _ string, _ int) error {
@@ -77,7 +79,11 @@ func TestAKillDuringCompactionAndThenAPowerLossLeaveNoDamage(t *testing.T) {
 			m := open(t, options(t, disk, c))
 			l, _ := m.Log(tp0)
 			holds(t, m, l, "kept")
+			powerLosses++
 		}
+	}
+	if powerLosses == 0 {
+		t.Errorf("%d kills during compaction and no power loss after them, want some of both", len(killed))
 	}
 }
 
