@@ -1,6 +1,7 @@
 // Connects a page to the URL and to the data that it polls.
-import { get, problemOf, withQuery } from "./api.js";
+import { get, problemOf } from "./api.js";
 import { UNREACHABLE } from "./problem.js";
+import { href, route, withQuery } from "./url.js";
 
 const POLL_MS = 2000;
 const DENIED_POLL_MS = 600_000;
@@ -20,14 +21,6 @@ const TYPING_MS = 250;
  * @property {(data: T) => Params | false} [next] adds to the following request, or ends polling
  * @property {number} [interval] in milliseconds
  */
-
-/** @type {(page: string, params?: Params) => string} */
-export const href = (page, params) => withQuery(`#/${page}`, params);
-
-export const route = () => {
-  const [page = "", ...query] = location.hash.slice(2).split("?");
-  return { page, params: Object.fromEntries(new URLSearchParams(query.join("?"))) };
-};
 
 /**
  * Waits, and then until the tab is visible: a hidden tab gets no animation frames.

@@ -4,7 +4,7 @@ import { loadDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { holds } from "../facts.js";
 import { duration, plural, retention } from "../format.js";
-import { href } from "../view.js";
+import { href } from "../url.js";
 import { bullets, button, input, muted, notice, pairs } from "../widgets.js";
 
 const FIELDS = ["name", "topic", "delay", "partitions", "attempts", "backoff", "lock", "deadLetterTopic"];

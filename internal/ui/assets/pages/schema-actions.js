@@ -4,7 +4,7 @@ import { loadDialog, openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { plural, words } from "../format.js";
 import { denied, guard } from "../rights.js";
-import { href } from "../view.js";
+import { href } from "../url.js";
 import { button, muted, notice, select } from "../widgets.js";
 
 /** @typedef {Endpoints["subject"]} Subject */

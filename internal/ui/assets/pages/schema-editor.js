@@ -8,7 +8,7 @@ import { bytes } from "../format.js";
 import { indented, inStoredOrder } from "../payload.js";
 import { failureNotice } from "../results.js";
 import { guard } from "../rights.js";
-import { href } from "../view.js";
+import { href } from "../url.js";
 import { bullets, button, inline, input, labeled, muted, notice, select } from "../widgets.js";
 
 /** That of a request to the UI's server. */

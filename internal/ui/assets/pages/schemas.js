@@ -4,7 +4,7 @@ import { diff } from "../diff.js";
 import { h, withValue } from "../dom.js";
 import { count, words } from "../format.js";
 import { listParams, pagedTable, table } from "../table.js";
-import { href } from "../view.js";
+import { href } from "../url.js";
 import { badge, card, heading, link, loaded, searchBox, select, stats, toolbar } from "../widgets.js";
 import { deniedToRegister, subjectActions } from "./schema-actions.js";
 import { FORMATS, readable, SchemaEditor } from "./schema-editor.js";

@@ -3,7 +3,7 @@ import { post, problemOf } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { plural } from "../format.js";
-import { href } from "../view.js";
+import { href } from "../url.js";
 import { input, labeled, muted, notice } from "../widgets.js";
 import { keepGrowthWarnings } from "./growth.js";
 

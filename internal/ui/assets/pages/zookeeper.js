@@ -2,7 +2,7 @@
 import { h, withFields } from "../dom.js";
 import { count, time } from "../format.js";
 import { payload } from "../payload.js";
-import { href } from "../view.js";
+import { href } from "../url.js";
 import {
   badge,
   card,

@@ -1,7 +1,7 @@
 // npm's oidc-provider on loopback, with the people and clients that sign-on.js expects. Any password works.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import Provider from "oidc-provider";
+import { Provider } from "oidc-provider";
 
 /** @type {{ issuer: string, ui: string, secret: string, tokenSeconds: number, groups: Record<string, string[]> }} */
 const { issuer, ui, secret, tokenSeconds, groups } = JSON.parse(process.env.SETTINGS ?? assert.fail("no SETTINGS"));
