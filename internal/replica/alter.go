@@ -227,12 +227,13 @@ func (q *isrChanges) handleResult(c *isrChange, r *kmsg.AlterPartitionResponseTo
 	case wire.UnknownTopicOrPartition, wire.UnknownTopicID, wire.FencedLeaderEpoch, wire.InvalidUpdateVersion, wire.NewLeaderElected:
 		// The current state is unknown, so the maximal ISR applies until the next LeaderAndIsr
 		// request.
-		q.m.events.Info("ISR change was based on stale state; waiting for the controller", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
+		q.m.events.Count("ISR change was based on stale state; waiting for the controller", []any{"code", code},
+			"partition", c.p.TopicPartition.String(), "isr", c.isr)
 		return true
 	case wire.OperationNotAttempted, wire.IneligibleReplica, wire.InvalidRequest:
 		// The change is proposed again for as long as a follower is ineligible, as on a full disk.
 		if logged := c.p.rejectedVersion.Swap(new(c.version)); logged == nil || *logged != c.version {
-			q.m.events.Info("controller rejected ISR change", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
+			q.m.events.Count("controller rejected ISR change", []any{"code", code}, "partition", c.p.TopicPartition.String(), "isr", c.isr)
 		}
 		c.rejected()
 		return true

@@ -94,7 +94,7 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 
 	switch {
 	case s.LeaderEpoch < epoch:
-		m.o.Logger.Info("ignoring LeaderAndIsr request with a stale leader epoch",
+		m.events.Count("ignoring LeaderAndIsr request with a stale leader epoch", nil,
 			"partition", tp.String(), "epoch", epoch, "request", s.LeaderEpoch)
 		return wire.StaleControllerEpoch
 	case s.LeaderEpoch == epoch && p != nil:

@@ -19,11 +19,11 @@ func (p *Partition) logTransition(old, v *View, end int64) {
 		}
 		p.logISRChange(old.ISR, v.ISR, reason)
 	case v.Role == Leader:
-		p.m.events.Info("became leader", "partition", p.TopicPartition.String(), "leader_epoch", v.LeaderEpoch,
-			"previous_leader", old.LeaderID, "isr", v.ISR, "replicas", v.Replicas, "log_end_offset", end)
+		p.m.events.Count("became leader", []any{"previous_leader", old.LeaderID},
+			"partition", p.TopicPartition.String(), "leader_epoch", v.LeaderEpoch, "isr", v.ISR, "replicas", v.Replicas, "log_end_offset", end)
 	case old.Role != Follower || old.LeaderID != v.LeaderID:
-		p.m.events.Info("became follower", "partition", p.TopicPartition.String(), "leader_epoch", v.LeaderEpoch,
-			"leader", v.LeaderID, "previous_leader", old.LeaderID, "log_end_offset", end)
+		p.m.events.Count("became follower", []any{"previous_leader", old.LeaderID},
+			"partition", p.TopicPartition.String(), "leader_epoch", v.LeaderEpoch, "leader", v.LeaderID, "log_end_offset", end)
 	}
 }
 
@@ -31,10 +31,10 @@ func (p *Partition) logTransition(old, v *View, end int64) {
 func (p *Partition) logISRChange(old, isr []int32, shrinkReason string) {
 	name := p.TopicPartition.String()
 	if added := without(isr, old); len(added) > 0 {
-		p.m.events.Info("ISR expansion", "partition", name, "added", added, "isr", isr)
+		p.m.events.Count("ISR expansion", []any{"added", added}, "partition", name, "isr", isr)
 	}
 	if removed := without(old, isr); len(removed) > 0 {
-		p.m.events.Info("ISR shrink", "partition", name, "removed", removed, "reason", shrinkReason, "isr", isr)
+		p.m.events.Count("ISR shrink", []any{"removed", removed, "reason", shrinkReason}, "partition", name, "isr", isr)
 		if p.underMin() {
 			p.m.events.Warn("ISR is below min.insync.replicas; rejecting acks=all", "partition", name, "isr", isr)
 		}
@@ -52,7 +52,8 @@ func (p *Partition) logLagging(followers []follower) {
 		if !f.fetched.IsZero() {
 			lastFetch = now.Sub(f.fetched).Round(time.Millisecond).String()
 		}
-		p.m.events.Info("follower is lagging; proposing to remove it from the ISR", "partition", p.TopicPartition.String(), "replica", f.id,
-			"follower_log_end_offset", f.end, "log_end_offset", p.log.EndOffset(), "since_last_fetch", lastFetch, "max_lag", p.m.o.LagTime())
+		p.m.events.Count("follower is lagging; proposing to remove it from the ISR", []any{"replica", f.id, "max_lag", p.m.o.LagTime()},
+			"partition", p.TopicPartition.String(), "follower_log_end_offset", f.end, "log_end_offset", p.log.EndOffset(),
+			"since_last_fetch", lastFetch)
 	}
 }

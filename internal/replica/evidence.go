@@ -46,8 +46,8 @@ func (m *Manager) DropLagging(follower int32, lag time.Duration) {
 		}
 		p.mu.Unlock()
 		if change != nil {
-			m.events.Info("link to a follower is broken; proposing to remove it from the ISR",
-				"partition", p.TopicPartition.String(), "replica", follower)
+			m.events.Count("link to a follower is broken; proposing to remove it from the ISR", []any{"replica", follower},
+				"partition", p.TopicPartition.String())
 		}
 		m.submit(change)
 	}

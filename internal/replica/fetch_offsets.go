@@ -217,7 +217,7 @@ func (f *fetcher) checkLeaderKeepsEpochs(ctx context.Context, c *followed) error
 	}
 	f.truncateTo(c, c.p.hw.Load(), "leader keeps no epochs; truncated to the high watermark")
 	if c.epochless = c.state == fetching; c.epochless {
-		f.m.events.Info("leader keeps no leader epochs; replicating without them", "partition", c.p.TopicPartition.String(), "leader", f.key.leader)
+		f.m.events.Count("leader keeps no leader epochs; replicating without them", []any{"leader", f.key.leader}, "partition", c.p.TopicPartition.String())
 	}
 	return nil
 }

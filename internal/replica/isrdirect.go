@@ -53,7 +53,7 @@ func (d *directISR) write(ctx context.Context, list []*isrChange) (left []*isrCh
 			if readErr != nil { // the write may have succeeded, and no LeaderAndIsr request would follow
 				left, err = append(left, c), readErr
 			} else if !written {
-				d.m.o.Logger.Info("ISR change was based on stale state; waiting for the controller", "partition", c.p.TopicPartition.String(), "isr", c.isr)
+				d.m.events.Count("ISR change was based on stale state; waiting for the controller", nil, "partition", c.p.TopicPartition.String(), "isr", c.isr)
 			}
 		case errors.Is(callErr, jute.ErrNoNode): // the topic is being deleted
 		default:

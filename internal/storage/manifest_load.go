@@ -92,7 +92,7 @@ func (ld *loader) adoptListing(a *segment.Assessment) {
 	case a.Corrupt != nil:
 		l.dir().log.Warn("corrupt manifest; importing the log as it is", "partition", l.tp.String(), "err", a.Corrupt)
 	case a.Manifest != nil:
-		l.dir().events.Info("importing a log that another broker or release may have changed", "partition", l.tp.String())
+		l.dir().events.Count("importing a log that another broker or release may have changed", nil, "partition", l.tp.String())
 	}
 }
 

@@ -131,9 +131,7 @@ type logHandler struct {
 	attrs   []slog.Attr
 }
 
-func (h logHandler) Enabled(_ context.Context, level slog.Level) bool {
-	return level >= slog.LevelInfo && !h.net.dead.Load()
-}
+func (h logHandler) Enabled(context.Context, slog.Level) bool { return !h.net.dead.Load() }
 
 func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	attrs := slices.Clone(h.attrs)
@@ -144,6 +142,12 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 		attrs = append(attrs, a)
 		return true
 	})
+
+	// A failure is explained by each partition's changes of leader and ISR, which are at debug level.
+	if r.Level < slog.LevelInfo && !slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == "partition" }) {
+		return nil
+	}
+
 	h.history.detail(h.source, "%v %s %v", r.Level, r.Message, attrs)
 	if slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == "panic" }) {
 		h.history.violate(panics, "%s: %s %v", h.source, r.Message, attrs)

@@ -372,8 +372,11 @@ func (c *Controller) perform(effects []core.Effect) {
 
 	// Last, so that a line for each partition does not delay a failover's requests.
 	for _, e := range effects {
-		if e, ok := e.(core.Log); ok {
-			c.events.Log(e.Level, e.Text, e.Attrs...)
+		switch line, ok := e.(core.Log); {
+		case ok && line.Cause != "":
+			c.events.Count(line.Text, []any{"reason", line.Cause}, line.Attrs...)
+		case ok:
+			c.events.Log(line.Level, line.Text, line.Attrs...)
 		}
 	}
 }

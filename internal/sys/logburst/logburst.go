@@ -23,6 +23,8 @@ const (
 // lowered to debug level and summarized in one line, which counts them and lists
 // their subjects: the values of their first attribute.
 //
+// Routine changes of partitions go to [Logger.Count] instead, which logs only the summary.
+//
 // It is safe for concurrent use. Its owner calls Flush when it shuts down.
 type Logger struct {
 	out   *slog.Logger
@@ -32,6 +34,7 @@ type Logger struct {
 	mu struct {
 		sync.Mutex
 		bursts map[kind]*burst
+		causes causes
 		timer  *time.Timer // ends the window; nil while none is open
 	}
 }
@@ -79,9 +82,7 @@ func (l *Logger) Log(level slog.Level, message string, args ...any) {
 func (l *Logger) admit(k kind, subject string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.timer == nil {
-		l.mu.bursts, l.mu.timer = map[kind]*burst{}, time.AfterFunc(window, l.Flush)
-	}
+	l.openWindowLocked()
 	b := l.mu.bursts[k]
 	if b == nil {
 		b = new(burst)
@@ -96,15 +97,23 @@ func (l *Logger) admit(k kind, subject string) bool {
 	return false
 }
 
+func (l *Logger) openWindowLocked() {
+	if l.mu.timer == nil {
+		l.mu.bursts, l.mu.timer = map[kind]*burst{}, time.AfterFunc(window, l.Flush)
+	}
+}
+
 // Flush ends the window and writes its summaries.
 func (l *Logger) Flush() {
 	l.mu.Lock()
-	bursts := l.mu.bursts
+	bursts, counted := l.mu.bursts, l.mu.causes
 	if l.mu.timer != nil {
 		l.mu.timer.Stop()
 	}
-	l.mu.bursts, l.mu.timer = nil, nil
+	l.mu.bursts, l.mu.causes, l.mu.timer = nil, causes{}, nil
 	l.mu.Unlock()
+
+	counted.log(l.out)
 	for k, b := range bursts {
 		if b.lines <= l.limit {
 			continue

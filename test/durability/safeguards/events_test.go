@@ -3,6 +3,7 @@
 package safeguards
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -12,6 +13,7 @@ import (
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/raw"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -44,9 +46,18 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 	untilLogged(t, leader, "ISR shrink", "partition=t-0", "removed=[2]", "reassigned")
 
 	load.CreateTopic(t, c.SharedAdmin(), "many", 300, []int32{1}, nil)
-	untilLogged(t, leader, "became leader", "similar_events=", "many-")
-	if n := strings.Count(leader.Output(), "became leader"); n > 150 {
-		t.Errorf("%d lines for 300 partitions", n)
+	summary := regexp.MustCompile(`level=INFO msg="became leader" part=replica partitions=(\d+) .*example.partition=many-`)
+	real.Until(t, time.Minute, "the summaries count 300 partitions", func() bool {
+		partitions := 0
+		for _, match := range summary.FindAllStringSubmatch(leader.Output(), -1) {
+			n, _ := strconv.Atoi(match[1]) // it has only digits
+			partitions += n
+		}
+		return partitions == 300
+	})
+	// Each second has its own summary, and a busy machine needs several for these partitions.
+	if n := strings.Count(leader.Output(), "became leader"); n > 100 {
+		t.Errorf("%d lines for 300 partitions, want at most 100", n)
 	}
 }
 

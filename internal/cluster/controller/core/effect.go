@@ -102,6 +102,9 @@ type Log struct {
 	Level slog.Level
 	Text  string
 	Attrs []any // alternating keys and values
+	// Cause is set for a routine change of one partition. The operator gets one line for all that
+	// have the same Text and Cause.
+	Cause string
 }
 
 // Alarm requests a Tick at the given time, replacing any earlier alarm.
@@ -188,6 +191,9 @@ func (l Log) String() string {
 	s := fmt.Sprintf("log %s %s", l.Level, l.Text)
 	for i := 0; i+1 < len(l.Attrs); i += 2 {
 		s += fmt.Sprintf(" %v=%v", l.Attrs[i], l.Attrs[i+1])
+	}
+	if l.Cause != "" {
+		s += " reason=" + l.Cause
 	}
 	return s
 }

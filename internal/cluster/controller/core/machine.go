@@ -287,8 +287,13 @@ func (m *Machine) reply(call uint64, result any) {
 	m.emit(Reply{call, result})
 }
 
-func (m *Machine) warn(text string, attrs ...any) { m.emit(Log{slog.LevelWarn, text, attrs}) }
-func (m *Machine) info(text string, attrs ...any) { m.emit(Log{slog.LevelInfo, text, attrs}) }
+func (m *Machine) warn(text string, attrs ...any) {
+	m.emit(Log{Level: slog.LevelWarn, Text: text, Attrs: attrs})
+}
+
+func (m *Machine) info(text string, attrs ...any) {
+	m.emit(Log{Level: slog.LevelInfo, Text: text, Attrs: attrs})
+}
 
 // endTerm fails the pending calls and discards the term's state. Handlers call resign instead.
 func (m *Machine) endTerm(reason string) {
