@@ -12,6 +12,7 @@ import (
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
+	"barnabas/test/support/relay"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -185,17 +186,17 @@ func (b *busyRun) tiering(partitions int) {
 
 func (b *busyRun) link() {
 	listener := "127.0.0.1:" + real.FreePort(b.t)
-	relay := startRelay(b.t, listener, 35*time.Millisecond)
+	distant := relay.Start(b.t, listener, relay.Options{Delay: 35 * time.Millisecond}).Addr
 	source := b.start(1, func(_ testing.TB, n *fixture.Node) {
 		n.Properties = append(n.Properties,
 			fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s,LINK://%s", n.Addr, n.Controller, listener),
-			fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,LINK://%s", n.Addr, relay),
+			fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,LINK://%s", n.Addr, distant),
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LINK:PLAINTEXT")
 	})
 	b.create(source, busyTopic, 1)
 
 	standby := b.start(1)
-	standby.Run("mirror create --name far --topics " + busyTopic + " --source " + relay)
+	standby.Run("mirror create --name far --topics " + busyTopic + " --source " + distant)
 	settle(standby, busyTopic, 1)
 
 	size := func(c *fixture.Cluster) float64 { return fileBytes(c.Node(1).Dir, busyTopic+"-0", "*.log") }

@@ -4,6 +4,7 @@ package client
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -11,12 +12,13 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/test/support/relay"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // network relays a client's connections over loopback, and can hold back their bytes.
-// Its goroutines end with the test.
+// Its relays start on first use, and are closed after the clients that were created later than it.
 type network struct {
 	t testing.TB
 	// losesResponses closes each connection on which its target responds.
@@ -24,18 +26,29 @@ type network struct {
 
 	mu struct {
 		sync.Mutex
-		relays map[string]string // by target
-		frozen []string          // targets
+		relays map[string]*relay.Relay // by target
+		frozen []string                // targets
 		thawed chan struct{}
 	}
 }
 
 func newNetwork(t testing.TB) *network {
 	n := &network{t: t}
-	n.mu.relays = map[string]string{}
+	n.mu.relays = map[string]*relay.Relay{}
 	n.mu.thawed = make(chan struct{})
-	t.Cleanup(n.thaw)
+	t.Cleanup(n.close)
 	return n
+}
+
+func (n *network) close() {
+	n.thaw()
+	n.mu.Lock()
+	relays := slices.Collect(maps.Values(n.mu.relays))
+	n.mu.Unlock()
+
+	for _, r := range relays {
+		r.Close()
+	}
 }
 
 func (n *network) freeze(targets ...string) {
@@ -72,52 +85,18 @@ func (n *network) option() client.Option {
 func (n *network) relayOf(target string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if relay, ok := n.mu.relays[target]; ok {
-		return relay
+	if r, ok := n.mu.relays[target]; ok {
+		return r.Addr
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+
+	r, err := relay.Listen(target, relay.Options{Before: func(_ []byte, isResponse bool) bool {
+		n.awaitThaw(target)
+		return !isResponse || !n.losesResponses.Load()
+	}})
 	if err != nil {
 		n.t.Error(err)
 		return target
 	}
-	n.t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			near, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go n.serve(near, target)
-		}
-	}()
-	n.mu.relays[target] = l.Addr().String()
-	return l.Addr().String()
-}
-
-func (n *network) serve(near net.Conn, target string) {
-	n.awaitThaw(target)
-	far, err := net.Dial("tcp", target)
-	if err != nil {
-		near.Close()
-		return
-	}
-	go n.forward(near, far, target, true)
-	n.forward(far, near, target, false)
-}
-
-func (n *network) forward(to, from net.Conn, target string, responses bool) {
-	defer to.Close()
-	buffer := make([]byte, 16<<10)
-	for {
-		size, readErr := from.Read(buffer)
-		n.awaitThaw(target)
-		if responses && n.losesResponses.Load() {
-			return
-		}
-
-		_, writeErr := to.Write(buffer[:size])
-		if readErr != nil || writeErr != nil {
-			return
-		}
-	}
+	n.mu.relays[target] = r
+	return r.Addr
 }

@@ -4,49 +4,15 @@ package cluster
 
 import (
 	"fmt"
-	"io"
-	"net"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
+	"barnabas/test/support/relay"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
-
-// name stands for a DNS name: it decides where new connections go, and leaves the others alone.
-type name struct {
-	addr    string
-	target  atomic.Pointer[string]
-	reached atomic.Int32 // connections
-}
-
-func newName(t *testing.T, target string) *name {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := &name{addr: l.Addr().String()}
-	n.target.Store(&target)
-	var running sync.WaitGroup
-	t.Cleanup(func() { l.Close(); running.Wait() }) // after the brokers have ended
-	running.Go(func() {
-		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
-			out, err := net.Dial("tcp", *n.target.Load())
-			if err != nil {
-				in.Close()
-				continue
-			}
-			n.reached.Add(1)
-			running.Go(func() { _, _ = io.Copy(in, out); in.Close() })
-			running.Go(func() { _, _ = io.Copy(out, in); out.Close() })
-		}
-	})
-	return n
-}
 
 // Broker 3 restarts while its name leads to broker 2, as when one pod has inherited the
 // address of another. Then its replica is removed, which broker 2 must not take for an order.
@@ -74,14 +40,14 @@ func TestBrokerWhoseAddressLedToAnotherRejoins(t *testing.T) {
 	for title, start := range cases {
 		t.Run(title, func(t *testing.T) {
 			var internal [4]string
-			var names [4]*name
+			var names [4]*relay.Relay // each stands for a DNS name
 			for id := 1; id <= 3; id++ {
 				internal[id] = "127.0.0.1:" + real.FreePort(t)
-				names[id] = newName(t, internal[id])
+				names[id] = relay.Start(t, internal[id], relay.Options{})
 			}
 			properties := func(id int) []string {
 				return []string{"listeners=PLAINTEXT://{addr},INTERNAL://" + internal[id],
-					"advertised.listeners=PLAINTEXT://{addr},INTERNAL://" + names[id].addr, "inter.broker.listener.name=INTERNAL",
+					"advertised.listeners=PLAINTEXT://{addr},INTERNAL://" + names[id].Addr, "inter.broker.listener.name=INTERNAL",
 					"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT"}
 			}
 			var zk, seed string
@@ -101,11 +67,11 @@ func TestBrokerWhoseAddressLedToAnotherRejoins(t *testing.T) {
 			records.More(1000)
 
 			third.stop()
-			names[3].target.Store(&internal[2])
-			before := names[3].reached.Load()
+			names[3].Redirect(internal[2])
+			before := names[3].Connections()
 			third.restart(t)
-			real.Until(t, time.Minute, "connections to the wrong broker", func() bool { return names[3].reached.Load() >= before+8 })
-			names[3].target.Store(&internal[3])
+			real.Until(t, time.Minute, "connections to the wrong broker", func() bool { return names[3].Connections() >= before+8 })
+			names[3].Redirect(internal[3])
 			load.UntilInSync(t, admin, "t", 1, 2)
 
 			var move kadm.AlterPartitionAssignmentsReq

@@ -4,69 +4,17 @@ package cluster
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
+	"barnabas/test/support/relay"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// counter stands between clients and a broker's listener and counts what the
-// broker sends.
-type counter struct {
-	net.Listener
-	sent atomic.Int64
-	all  sync.WaitGroup
-}
-
-func startCounter(t *testing.T, to string) *counter {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &counter{Listener: l}
-	c.all.Go(func() {
-		for {
-			client, err := l.Accept()
-			if err != nil {
-				return
-			}
-			c.all.Go(func() { c.serve(client, to) })
-		}
-	})
-	t.Cleanup(func() { l.Close(); c.all.Wait() })
-	return c
-}
-
-func (c *counter) serve(client net.Conn, to string) {
-	defer client.Close()
-	broker, err := net.Dial("tcp", to)
-	if err != nil {
-		return
-	}
-	defer broker.Close()
-	c.all.Go(func() {
-		_, _ = io.Copy(broker, client)
-		broker.Close()
-	})
-	buffer := make([]byte, 64<<10)
-	for {
-		n, err := broker.Read(buffer)
-		c.sent.Add(int64(n))
-		if _, w := client.Write(buffer[:n]); err != nil || w != nil {
-			return
-		}
-	}
-}
 
 // Consumers with client.rack read from the replica in their rack, those without
 // from the leader (KIP-392): what each broker sends to clients tells.
@@ -74,16 +22,16 @@ func (c *counter) serve(client net.Conn, to string) {
 //tier:release runs Java consumers
 func TestConsumersReadFromTheReplicaInTheirRack(t *testing.T) {
 	server := real.ZooKeeper(t)
-	var counters []*counter
+	var counters []*relay.Relay
 	var seeds, inside []string
 	for id := 1; id <= 3; id++ {
 		client := "127.0.0.1:" + real.FreePort(t)
-		c := startCounter(t, client)
+		c := relay.Start(t, client, relay.Options{})
 		b := real.Barnabas(t, id, "zookeeper.connect="+server, "broker.rack=rack"+strconv.Itoa(id), real.PatientPeers,
 			"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
 			"listener.security.protocol.map=INSIDE:PLAINTEXT,CLIENT:PLAINTEXT", "inter.broker.listener.name=INSIDE",
-			"listeners=INSIDE://{addr},CLIENT://"+client, "advertised.listeners=INSIDE://{addr},CLIENT://"+c.Addr().String())
-		counters, seeds, inside = append(counters, c), append(seeds, c.Addr().String()), append(inside, b.Addr)
+			"listeners=INSIDE://{addr},CLIENT://"+client, "advertised.listeners=INSIDE://{addr},CLIENT://"+c.Addr)
+		counters, seeds, inside = append(counters, c), append(seeds, c.Addr), append(inside, b.Addr)
 	}
 	a := load.NewAdmin(t, inside)
 	load.CreateTopic(t, a, "t", 1, []int32{1, 2, 3}, nil) // broker 1 leads
@@ -131,13 +79,13 @@ func TestConsumersReadFromTheReplicaInTheirRack(t *testing.T) {
 		for rack, from := range map[string]int{"rack1": 1, "rack2": 2, "rack3": 3, "elsewhere": 1} {
 			var before [3]int64
 			for i, c := range counters {
-				before[i] = c.sent.Load()
+				before[i] = c.BytesFromTarget()
 			}
 			if got := consume(rack); got != records {
 				t.Errorf("%s in %s: consumed records = %d, want %d", name, rack, got, records)
 			}
 			for i, c := range counters {
-				sent := c.sent.Load() - before[i]
+				sent := c.BytesFromTarget() - before[i]
 				if near := i+1 == from; near && sent < records*size || !near && sent > records*size/4 {
 					t.Errorf("%s in %s: broker %d sent %d bytes of %d", name, rack, i+1, sent, records*size)
 				}

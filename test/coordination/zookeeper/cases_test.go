@@ -69,7 +69,7 @@ func neighboursAreLostTogether(t *testing.T, w *world) {
 		if round%2 == 1 {
 			<-calls[10].Done()
 		}
-		w.cut()
+		w.Cut()
 		lost := false
 		for i, call := range calls {
 			_, err := call.Wait(ctx)
@@ -150,13 +150,13 @@ func watchesOutliveACutConnection(t *testing.T, w *world) {
 	}
 	_, _, err := c.ExistsW(ctx, "/quiet")
 	ok(t, err)
-	w.reject(true)
+	w.Reject(true)
 	_, err = other.Set(ctx, "/set", nil, 0)
 	ok(t, err)
 	ok(t, other.Delete(ctx, "/deleted", 0))
 	create(t, other, "/made", "")
 	create(t, other, "/parent/x", "")
-	w.reject(false)
+	w.Reject(false)
 	want := map[zookeeper.Event]bool{
 		event(jute.EventNodeDataChanged, "/set"):        true,
 		event(jute.EventNodeDeleted, "/deleted"):        true,
@@ -181,7 +181,7 @@ func watchesOutliveACutConnection(t *testing.T, w *world) {
 		}
 	}
 	// None fires twice, and a cut fires none.
-	w.cut()
+	w.Cut()
 	ok(t, c.Retry(ctx, func() error { _, _, err := c.Get(ctx, "/set"); return err }))
 	_, err = other.Set(ctx, "/set", nil, 1)
 	ok(t, err)
@@ -221,7 +221,7 @@ func watchesThatStay(t *testing.T, w *world) {
 	ok(t, c.AddAuth(zookeeper.DigestAuth("barnabas", "secret")))
 	_, _, err := c.Create(ctx, "/mine", nil, persistent, jute.ACL{Perms: jute.PermAll, ID: jute.ID{Scheme: "auth"}})
 	ok(t, err)
-	w.cut()
+	w.Cut()
 	ok(t, c.Retry(ctx, func() error { _, _, err := c.Get(ctx, "/mine"); return err }))
 	change()
 
@@ -230,7 +230,7 @@ func watchesThatStay(t *testing.T, w *world) {
 	if _, err := c.Do(ctx, zookeeper.RemoveWatchesOp("/both", jute.WatchTypeAny)); !errors.Is(err, jute.ErrNoWatcher) {
 		t.Errorf("removed again: %v", err)
 	}
-	w.cut()
+	w.Cut()
 	ok(t, c.Retry(ctx, func() error { _, _, err := c.Get(ctx, "/mine"); return err }))
 	_, err = other.Set(ctx, "/both", nil, 0)
 	ok(t, err)
@@ -280,15 +280,15 @@ func thousandsOfReads(t *testing.T, w *world) {
 	}()
 	for range 3 {
 		ok(t, c.WaitConnected(ctx))
-		w.cut()
+		w.Cut()
 	}
 	ok(t, <-done)
-	w.reject(true)
+	w.Reject(true)
 	for i := 0; i < n; i += 1000 {
 		_, err := other.Set(ctx, paths[i], nil, 0)
 		ok(t, err)
 	}
-	w.reject(false)
+	w.Reject(false)
 	got := map[string]bool{}
 	for range n / 1000 {
 		got[next(t, c).Path] = true
@@ -318,7 +318,7 @@ func expiry(t *testing.T, w *world) {
 	if _, exists, err := other.Exists(ctx, "/e"); err != nil || !exists {
 		t.Fatalf("ephemeral znode exists after three timeouts of pings = %t, %v; want true", exists, err)
 	}
-	w.reject(true)
+	w.Reject(true)
 	real.Until(t, 20*time.Second, "the ephemeral node to go", func() bool {
 		_, exists, err := other.Exists(ctx, "/e")
 		ok(t, err)
@@ -326,7 +326,7 @@ func expiry(t *testing.T, w *world) {
 	})
 	_, err = other.Set(ctx, "/a", nil, 0)
 	ok(t, err)
-	w.reject(false)
+	w.Reject(false)
 	var states []jute.KeeperState
 	for len(states) < 3 {
 		e := nextAny(t, c)
@@ -404,13 +404,13 @@ func takeOver(t *testing.T, w *world) {
 	c, ctx := w.client(t), timeout(t)
 	_, _, err := c.Create(ctx, "/e", nil, ephemeral)
 	ok(t, err)
-	w.reject(true) // c "died"; nothing closed its session
+	w.Reject(true) // c "died"; nothing closed its session
 	heir := w.other(t, func(o *zookeeper.Options) { o.SessionID, o.Password = c.SessionID(), c.Password() })
 	if _, exists, err := heir.Exists(ctx, "/e"); err != nil || !exists {
 		t.Fatalf("ephemeral znode exists after the takeover = %t, %v; want true", exists, err)
 	}
 	heir.Close()
-	w.reject(false)
+	w.Reject(false)
 	for e := nextAny(t, c); e.State != jute.StateExpired; e = nextAny(t, c) {
 	}
 	ok(t, c.Renew(ctx))
@@ -437,7 +437,7 @@ func wrongPassword(t *testing.T, w *world) {
 
 func chroot(t *testing.T, w *world) {
 	outer, ctx := start(t, w.addr+"/"), timeout(t)
-	c := start(t, w.proxy.addr()+w.chroot+"/deep/er")
+	c := start(t, w.Relay.Addr+w.chroot+"/deep/er")
 	if _, exists, err := outer.Exists(ctx, w.chroot+"/deep/er"); err != nil || !exists {
 		t.Fatalf("chroot exists after connecting = %t, %v; want true", exists, err)
 	}
@@ -592,7 +592,7 @@ func digest(t *testing.T, w *world) {
 	if _, _, err := other.Get(ctx, "/mine"); !errors.Is(err, jute.ErrNoAuth) {
 		t.Errorf("anonymous read of a protected znode: error = %v, want ErrNoAuth", err)
 	}
-	w.cut()
+	w.Cut()
 	ok(t, c.Retry(ctx, func() error { _, _, err := c.Get(ctx, "/mine"); return err }))
 	acl, stat, err := c.GetACL(ctx, "/mine")
 	if ok(t, err); len(acl) != 1 || acl[0].ID.Scheme != "digest" || !strings.HasPrefix(acl[0].ID.ID, "barnabas:") {
@@ -648,7 +648,7 @@ func retry(t *testing.T, w *world) {
 	create(t, c, "/n", "0")
 	for i := range int32(300) {
 		if i%50 == 7 {
-			go w.cut()
+			go w.Cut()
 		}
 		ok(t, c.Retry(ctx, func() error {
 			_, err := c.Set(ctx, "/n", fmt.Append(nil, i+1), i)

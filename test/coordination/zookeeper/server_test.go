@@ -9,11 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/support/real"
+	"barnabas/test/support/relay"
+
+	"go.uber.org/goleak"
 )
 
 // TestMain also looks for goroutines that a client left behind.
@@ -96,22 +97,22 @@ func embedded(t testing.TB) embeddedServer {
 func runCases(t *testing.T, addr string) {
 	for i, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			c.run(t, &world{proxy: newProxy(t, addr), addr: addr, chroot: "/case" + string(rune('a'+i))})
+			c.run(t, &world{Relay: relay.Start(t, addr, relay.Options{}), addr: addr, chroot: "/case" + string(rune('a'+i))})
 		})
 	}
 }
 
 // world is what a case works with.
 type world struct {
-	*proxy
+	*relay.Relay
 	addr   string // of the server itself
 	chroot string
 }
 
-// client starts a client behind the proxy.
+// client starts a client behind the relay.
 func (w *world) client(t *testing.T, change ...func(*zookeeper.Options)) *zookeeper.Client {
 	t.Helper()
-	return start(t, w.proxy.addr()+w.chroot, change...)
+	return start(t, w.Relay.Addr+w.chroot, change...)
 }
 
 // other starts a client with a way to the server of its own.

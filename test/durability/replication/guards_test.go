@@ -5,20 +5,20 @@ package replication
 import (
 	"bytes"
 	"encoding/json"
-	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
+	"barnabas/test/support/relay"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -259,69 +259,28 @@ func loseByOldController(t *testing.T, binary string) load.Report {
 // holder passes a broker's connection to ZooKeeper on until the broker sends
 // something, which it keeps until it is released, with all that follows.
 type holder struct {
-	addr string
-	what []byte
-
-	mu       sync.Mutex
-	held     bool
+	addr     string
+	held     atomic.Bool
 	released chan struct{}
 	once     sync.Once
 }
 
 func holdBack(t *testing.T, to, what string) *holder {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := &holder{addr: listener.Addr().String(), what: []byte(what), released: make(chan struct{})}
-	var all sync.WaitGroup
-	t.Cleanup(func() { h.release(); listener.Close(); all.Wait() })
-	all.Go(func() {
-		for {
-			near, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			far, err := net.Dial("tcp", to)
-			if err != nil {
-				near.Close()
-				continue
-			}
-			for _, way := range [][2]net.Conn{{near, far}, {far, near}} {
-				all.Go(func() {
-					defer near.Close()
-					defer far.Close()
-					h.pass(way[0], way[1])
-				})
-			}
-			t.Cleanup(func() { near.Close(); far.Close() }) // before what waits for them
+	h := &holder{released: make(chan struct{})}
+	h.addr = relay.Start(t, to, relay.Options{Before: func(data []byte, _ bool) bool {
+		if bytes.Contains(data, []byte(what)) {
+			h.held.Store(true)
 		}
-	})
+		if h.holds() {
+			<-h.released
+		}
+		return true
+	}}).Addr
+	t.Cleanup(h.release) // runs before the relay's Close, which waits for the calls above
 	return h
 }
 
-func (h *holder) pass(from io.Reader, to io.Writer) {
-	buffer := make([]byte, 1<<20)
-	for {
-		n, err := from.Read(buffer)
-		h.mu.Lock()
-		h.held = h.held || bytes.Contains(buffer[:n], h.what)
-		held := h.held
-		h.mu.Unlock()
-		if held {
-			<-h.released
-		}
-		if _, werr := to.Write(buffer[:n]); err != nil || werr != nil {
-			return
-		}
-	}
-}
-
-func (h *holder) holds() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.held
-}
+func (h *holder) holds() bool { return h.held.Load() }
 
 func (h *holder) release() { h.once.Do(func() { close(h.released) }) }

@@ -12,12 +12,12 @@ import (
 	"net"
 	"net/url"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/relay"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -44,7 +44,6 @@ type vendor struct {
 type front struct {
 	vendor
 	t       testing.TB
-	broker  string
 	address *net.TCPAddr
 	logins  atomic.Int64
 	// The requests that reached the broker, and their size with that of its responses.
@@ -55,19 +54,10 @@ type front struct {
 }
 
 func startFront(t testing.TB, v vendor, broker string) *front {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	f := &front{vendor: v, t: t}
+	address, err := net.ResolveTCPAddr("tcp", relay.Start(t, broker, relay.Options{Serve: f.serve}).Addr)
 	fixture.Check(t, err)
-	f := &front{vendor: v, t: t, broker: broker, address: listener.Addr().(*net.TCPAddr)}
-	var running sync.WaitGroup
-	running.Go(func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			running.Go(func() { f.serve(conn) })
-		}
-	})
-	t.Cleanup(func() { // the brokers that connect here were started later, and so have stopped
-		listener.Close()
-		running.Wait()
-	})
+	f.address = address
 	return f
 }
 
@@ -86,13 +76,7 @@ func writeFrame(conn net.Conn, frame []byte) error {
 	return err
 }
 
-func (f *front) serve(client net.Conn) {
-	defer client.Close()
-	broker, err := net.Dial("tcp", f.broker)
-	if err != nil {
-		return
-	}
-	defer broker.Close()
+func (f *front) serve(client, broker net.Conn) {
 	var sessionEnd time.Time
 	for {
 		frame, err := readFrame(client)
