@@ -22,14 +22,10 @@ bench-tier: build
 
 # Each longer set runs the tests of these files in bench/.
 bench-scale: FILES = scale scale_steps scale_brokers partitions
-bench-failover: FILES = failover links rebalance
-bench-groups: FILES = groups
-bench-zookeeper: FILES = keeper quorum
-bench-storage: FILES = storage latency repair
-bench-clients: FILES = tools
-bench-aged: FILES = aged
-bench-distance: FILES = distance
-bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clients bench-aged bench-distance: build
+bench-failover: FILES = failover
+bench-storage: FILES = storage latency
+bench-commands: FILES = commands
+bench-scale bench-failover bench-storage bench-commands: build
 	./test/setup
 	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 2h -v ./bench \
 		-run "^($$(grep -ho '^func Test[A-Za-z0-9]*' $(FILES:%=bench/%_test.go) | cut -c6- | paste -sd'|'))$$"

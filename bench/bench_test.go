@@ -12,7 +12,6 @@ import (
 const rounds = 5
 
 func TestMain(m *testing.M) {
-	runFloor()
 	real.Main(m)
 }
 
@@ -20,15 +19,13 @@ func TestMain(m *testing.M) {
 type side struct {
 	name string
 	addr string
-	pid  int
-	dir  string // log.dirs
 }
 
 // both starts the two brokers beside each other. Neither fsyncs a topic that does not ask for it.
 func both(t *testing.T) (ours, kafka side) {
 	b := real.Barnabas(t, 1, real.NoFsync)
 	k := real.KafkaFullSize(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9")
-	return side{"barnabas", b.Addr, b.PID(), b.Dir}, side{"kafka 3.9.1", k.Addr, k.PID(), k.Dir}
+	return side{"barnabas", b.Addr}, side{"kafka 3.9.1", k.Addr}
 }
 
 func report(t *testing.T, what, unit string, ours, kafka series, goal string) {

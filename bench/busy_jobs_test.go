@@ -5,8 +5,12 @@ package bench
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +20,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sys/unix"
 )
 
 const busyPartitions = 6
@@ -264,4 +269,25 @@ func (b *busyRun) consume(c *fixture.Cluster, amounts ...float64) (marks []repla
 		marks = append(marks, replayMark{consumed, read() - readBefore, time.Since(began)})
 	}
 	return marks
+}
+
+// evict drops a topic's segments below a directory from the page cache.
+func evict(t testing.TB, dir, topic string) {
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasPrefix(filepath.Base(filepath.Dir(path)), topic+"-") || filepath.Ext(path) != ".log" {
+			return err
+		}
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		if err := file.Sync(); err != nil { // dirty pages would stay
+			return err
+		}
+		return unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }

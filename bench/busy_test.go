@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -297,4 +298,29 @@ func allPartitions(c *fixture.Cluster, ok func(kmsg.MetadataResponseTopicPartiti
 		}
 	}
 	return true
+}
+
+func quantile(took []time.Duration, q float64) time.Duration {
+	sorted := slices.Sorted(slices.Values(took))
+	return sorted[int(q*float64(len(sorted)-1))].Round(time.Microsecond)
+}
+
+// machineTicks returns the time of all processors since the boot (Linux). A wait for I/O is idle.
+func machineTicks(t testing.TB) (idle, total float64) {
+	const idleColumn, ioWaitColumn, columns = 3, 4, 8
+	stat, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for column, field := range strings.Fields(string(stat))[1 : 1+columns] {
+		ticks, err := strconv.ParseFloat(field, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		total += ticks
+		if column == idleColumn || column == ioWaitColumn {
+			idle += ticks
+		}
+	}
+	return idle, total
 }

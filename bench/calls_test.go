@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -64,8 +66,8 @@ func (d *deployment) produceFor(leader *rawConn, topic string, period, interval 
 	for began := time.Now(); time.Since(began) < period; records++ {
 		pause(time.Until(began.Add(time.Duration(records) * interval)))
 		response, err := leader.do(request)
-		d.must(err)
-		d.must(kerr.ErrorForCode(response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode))
+		fixture.Check(d.T(), err)
+		fixture.Check(d.T(), kerr.ErrorForCode(response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode))
 	}
 	return records
 }
@@ -103,10 +105,10 @@ func (d *deployment) startPerf(id int32) (stop func() callCounts) {
 	var report bytes.Buffer
 	perf.Stderr = &report
 	input, err := perf.StdinPipe()
-	d.must(err)
+	fixture.Check(d.T(), err)
 	echo, err := perf.StdoutPipe()
-	d.must(err)
-	d.must(perf.Start())
+	fixture.Check(d.T(), err)
+	fixture.Check(d.T(), perf.Start())
 	_, _ = io.WriteString(input, "\n") // if perf has failed, the echo is missing
 	if _, err := io.ReadFull(echo, make([]byte, 1)); err != nil {
 		exit := perf.Wait()
@@ -115,8 +117,8 @@ func (d *deployment) startPerf(id int32) (stop func() callCounts) {
 	began := time.Now()
 	return func() callCounts {
 		counts := callCounts{calls: map[string]float64{}, period: time.Since(began)}
-		d.must(input.Close())
-		d.must(perf.Wait())
+		fixture.Check(d.T(), input.Close())
+		fixture.Check(d.T(), perf.Wait())
 		for line := range strings.Lines(report.String()) {
 			fields := strings.Split(line, ";") // count, unit, event and more; other lines are warnings
 			if count, err := strconv.ParseFloat(fields[0], 64); err == nil && len(fields) > 2 {

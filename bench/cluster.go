@@ -22,15 +22,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// startCluster starts three brokers. The first ones, as many as ours, are Barnabas, and the others Kafka 3.9.1.
-func startCluster(t testing.TB, server fixture.ZooKeeper, ours int, properties ...string) *fixture.Cluster {
-	common := fixture.With(append([]string{"inter.broker.protocol.version=3.9"}, properties...)...)
-	fullSize := func(_ testing.TB, n *fixture.Node) { n.JVM = real.FullSizeJVM }
-	c := fixture.StartOn(t, server, ours, common)
-	for id := ours + 1; id <= 3; id++ {
-		c.AddKafka(id, "3.9.1", common, fullSize)
-	}
-	return c
+// startCluster starts three brokers.
+func startCluster(t testing.TB, server fixture.ZooKeeper, properties ...string) *fixture.Cluster {
+	return fixture.StartOn(t, server, 3, fixture.With(append([]string{"inter.broker.protocol.version=3.9"}, properties...)...))
 }
 
 // spread makes a topic whose partitions the brokers lead in turn, RF 3.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -26,6 +27,10 @@ var systems = []system{
 	{"barnabas-quorum", false, ""},
 	{"kafka-3.9.1", true, "3.9.1"},
 	{"kafka-4.4", false, "4.4.0"},
+}
+
+func systemNamed(name string) system {
+	return systems[slices.IndexFunc(systems, func(s system) bool { return s.name == name })]
 }
 
 // deployment is three brokers with default settings, on loopback or each in a
@@ -125,9 +130,6 @@ func (d *deployment) addNamespaces() (host func(id int32) string) {
 	return host
 }
 
-// faults are the ways in which a broker fails. Only "network" needs namespaces.
-var faults = []string{"kill", "stop", "network"}
-
 // inject makes a broker fail, and returns the function that brings it back.
 func (d *deployment) inject(fault string, victim int32) (heal func()) {
 	m := d.Node(int(victim))
@@ -144,4 +146,12 @@ func (d *deployment) inject(fault string, victim int32) (heal func()) {
 	}
 	d.ip("link", "set", d.link(victim), "nomaster") // the link stays up, so packets vanish silently
 	return func() { d.ip("link", "set", d.link(victim), "master", d.bridge) }
+}
+
+// cpuSeconds returns what all brokers have used.
+func (d *deployment) cpuSeconds() (sum float64) {
+	for _, m := range d.Nodes {
+		sum += cpuTime(d.T(), m.PID()).Seconds()
+	}
+	return sum
 }

@@ -1,5 +1,4 @@
-// Package bench holds the longer benchmarks, behind the build tag "bench": scale,
-// failover, groups, ZooKeeper, storage and clients. "make bench-NAME" runs a set and
-// prints its figures; nothing passes or fails on time. The comparison that
+// Package bench holds the longer benchmarks, behind the build tag "bench". "make bench-NAME"
+// runs a set and prints its figures; README.md lists the sets. The comparison that
 // "make bench" publishes is in the headline directory.
 package bench

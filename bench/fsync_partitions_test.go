@@ -3,12 +3,16 @@
 package bench
 
 import (
+	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // manyPartitionRows come last, because their topics stay.
@@ -42,7 +46,7 @@ func (c *contender) lightTraffic() func() []figure {
 
 	return func() []figure {
 		var records int
-		u := c.measure(func() { records = int(c.nodes.sendToEach(topic, partitions, length, func() {})) })
+		u := c.measure(func() { records = int(c.nodes.sendToEach(topic, partitions, length)) })
 		await(records)
 
 		seconds := u.took.Seconds()
@@ -104,4 +108,38 @@ func (c *contender) restart() func() []figure {
 			{unit: "idle % of core", value: 100 * (cpuTime(c.t, pid) - before).Seconds() / idle.Seconds(), isCost: true},
 		}
 	}
+}
+
+// sendToEach sends every partition a record of 100 bytes every 3 s, in 30 bursts, and returns how many
+// were acknowledged.
+func (d *deployment) sendToEach(topic string, partitions int, length time.Duration) int64 {
+	const bursts, gap = 30, 100 * time.Millisecond
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.Seeds()...), kgo.DefaultProduceTopic(topic),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerLinger(10*time.Millisecond))
+	if err != nil {
+		d.T().Fatal(err)
+	}
+	defer client.Close()
+	var acknowledged atomic.Int64
+	count := func(_ *kgo.Record, err error) {
+		if err != nil {
+			d.T().Error(err)
+			return
+		}
+		acknowledged.Add(1)
+	}
+	value := make([]byte, 100)
+	began := time.Now()
+	for at := time.Duration(0); at < length; at += gap {
+		pause(time.Until(began.Add(at)))
+		burst := int(at/gap) % bursts
+		for p := burst * partitions / bursts; p < (burst+1)*partitions/bursts; p++ {
+			client.Produce(context.Background(), &kgo.Record{Partition: int32(p), Value: value}, count)
+		}
+	}
+	if err := client.Flush(context.Background()); err != nil {
+		d.T().Fatal(err)
+	}
+	return acknowledged.Load()
 }

@@ -178,7 +178,7 @@ func partitionCosts(t *testing.T, partitions int) (costs []phaseCost) {
 	zk := real.StartKeeper(t)
 	defer zk.Kill()
 	// The timeouts are long so that a busy machine adds no failovers of its own.
-	c := startCluster(t, fixture.ZooKeeperAt(zk.Addr), 3, "auto.leader.rebalance.enable=false",
+	c := startCluster(t, fixture.ZooKeeperAt(zk.Addr), "auto.leader.rebalance.enable=false",
 		"broker.failure.detection.ms=30000", "zookeeper.session.timeout.ms=40000")
 	defer c.Kill(c.Nodes...)
 	untilReplicating(c, "warm-up")
