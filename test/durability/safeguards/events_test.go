@@ -24,9 +24,10 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, "replica.lag.time.max.ms=2000", "zookeeper.session.timeout.ms=40000")
 	leader, follower := c.Node(1), c.Node(2)
+	c.Run("configs set --broker-logger 1 root=DEBUG")
 	c.CreateTopicOn("t", []int32{1, 2})
-	untilLogged(t, leader, "became leader", "partition=t-0")
-	untilLogged(t, follower, "became follower", "partition=t-0", "leader=1")
+	untilLogged(t, leader, "level=DEBUG", "became leader", "partition=t-0")
+	untilLogged(t, follower, "level=INFO", "became follower", "partitions=", "example.leader=1")
 	producer := c.Client(kgo.DefaultProduceTopic("t"), kgo.DisableIdempotentWrite())
 	c.SendRecords(producer, kgo.StringRecord("v"))
 
@@ -34,12 +35,15 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 	c.SendRecords(producer, kgo.StringRecord("v"))
 	untilLogged(t, leader, "follower is lagging", "partition=t-0", "replica=2", "since_last_fetch=")
 	untilLogged(t, leader, "ISR shrink", "partition=t-0", "removed=[2]", "replica.lag.time.max.ms")
+	untilLogged(t, leader, "level=INFO", "follower is lagging", "partitions=", "replica=2", "example.since_last_fetch=")
+	untilLogged(t, leader, "level=INFO", "ISR shrink", "partitions=", "removed=[2]", "replica.lag.time.max.ms")
 	follower.Signal(syscall.SIGCONT)
 	untilLogged(t, leader, "ISR expansion", "partition=t-0", "added=[2]")
 
 	c.AwaitISR("t", 1, 2)
 	follower.Stop()
 	untilLogged(t, leader, "ISR shrink", "partition=t-0", "removed=[2]", "broker shutdown")
+	untilLogged(t, leader, "level=INFO", "ISR shrink", "part=controller", "partitions=", "controlled shutdown")
 	follower.Restart(t)
 	c.AwaitISR("t", 1, 2)
 	c.Reassign("t", 1)
@@ -56,8 +60,8 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 		return partitions == 300
 	})
 	// Each second has its own summary, and a busy machine needs several for these partitions.
-	if n := strings.Count(leader.Output(), "became leader"); n > 100 {
-		t.Errorf("%d lines for 300 partitions, want at most 100", n)
+	if n := strings.Count(leader.Output(), `level=INFO msg="became leader"`); n > 100 {
+		t.Errorf("%d lines at INFO for 300 partitions, want at most 100", n)
 	}
 }
 
