@@ -31,6 +31,7 @@ func (b *Broker) derive(p *problems) {
 	b.checkReplication(p)
 	b.checkRequests(p)
 	b.checkGroups(p)
+	b.checkNotify(p)
 	b.deriveTopicPatterns(p)
 	b.deriveTopic(p)
 }

@@ -67,6 +67,7 @@ var decisions = []string{
 	"internal/coordinator/txn",
 	"internal/coordinator/reconcile/decide.go",
 	"internal/registry/catalog",
+	"internal/diagnosis/notify/decide.go", "internal/diagnosis/notify/message.go",
 	"internal/tier/catalog",
 	"internal/coordinator/share", "internal/replica/delivery/window.go",
 	"internal/zk/keeper/acl.go", "internal/zk/keeper/apply.go", "internal/zk/keeper/container.go", "internal/zk/keeper/core.go", "internal/zk/keeper/path.go",

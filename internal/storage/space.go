@@ -1,5 +1,7 @@
 package storage
 
+import "time"
+
 // checkSpace measures the free space. No append calls it.
 func (d *logDir) checkSpace() { d.space.Measure(d.FS()) }
 
@@ -58,6 +60,17 @@ func (l *Log) DiskExhausted() bool { return l.dir().space.Exhausted() }
 func (m *Manager) FullDirs() (paths []string) {
 	for _, d := range m.dirs {
 		if d.space.Full() {
+			paths = append(paths, d.Path())
+		}
+	}
+	return paths
+}
+
+// RecentlyFullDirs returns the log directories that have rejected appends for lack of disk space at any
+// moment within the last period.
+func (m *Manager) RecentlyFullDirs(period time.Duration) (paths []string) {
+	for _, d := range m.dirs {
+		if d.space.WasFull(period) {
 			paths = append(paths, d.Path())
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
@@ -78,6 +79,8 @@ type Monitor struct {
 	scarce      atomic.Bool
 	exhausted   atomic.Bool
 
+	recoveredAt atomic.Pointer[time.Time] // when Full last ended, if ever; written under mu
+
 	// mu guards the last measurement; a leaf.
 	mu struct {
 		sync.Mutex
@@ -104,6 +107,15 @@ func (m *Monitor) Tight() bool { return m.tight.Load() }
 
 // Full reports whether appends are rejected.
 func (m *Monitor) Full() bool { return m.full.Load() }
+
+// WasFull reports whether appends were rejected at any moment within the last d.
+func (m *Monitor) WasFull(d time.Duration) bool {
+	if m.Full() {
+		return true
+	}
+	recovered := m.recoveredAt.Load()
+	return recovered != nil && time.Since(*recovered) < d
+}
 
 // Scarce reports whether the cleaner must stop too. It keeps running on a full disk, where it may be
 // the only way to free space.
@@ -204,6 +216,7 @@ func (m *Monitor) estimateLocked() {
 		m.full.Store(true)
 		m.log.Error("disk is almost full; rejecting writes", "dir", m.path, "free_bytes", free, "required_bytes", 2*reserve)
 	case m.Full() && free >= 2*reserve:
+		m.recoveredAt.Store(new(time.Now()))
 		m.full.Store(false)
 		m.log.Info("disk space recovered; accepting writes", "dir", m.path, "free_bytes", free)
 	}
