@@ -15,8 +15,10 @@ func Command() *cli.Command {
 			Details: "It writes a directory for each node of a cluster with TLS, passwords and ACLs, and prints the next steps. " +
 				"Run it again with the same --out to add or replace a node, renew the certificates or change a CA. " +
 				"It changes only files there, and says which to copy. See docs/start/cluster.md.",
-			Options: []string{"out", "nodes", "external", "no-fsync", "replace", "remove", "renew", "rotate-ca", "check"},
-			Rare:    []string{"client-cert", "client-key", "client-ca", "fsync", "promote", "demote", "ca", "skip-check"},
+			Options: []string{"out", "nodes", "external", "no-fsync", "notify-url-file", "replace", "remove", "renew", "rotate-ca", "check"},
+			Rare: []string{
+				"heartbeat-url-file", "notify-name", "client-cert", "client-key", "client-ca", "fsync", "promote", "demote", "ca", "skip-check",
+			},
 			Examples: []string{
 				"barnabas init --nodes kafka1,kafka2,kafka3 --out cluster",
 				"barnabas init --nodes 127.0.0.1,127.0.0.2,127.0.0.3 --out trial",
@@ -35,6 +37,11 @@ func Command() *cli.Command {
 			{Name: "no-fsync", Text: "Acknowledge records before they are on disk, also on nodes that are added later. " +
 				"A power loss on all nodes can then lose them. Transactions are still fsynced."},
 			{Name: "fsync", Text: "Undo --no-fsync: fsync every record before it is acknowledged, as nodes do by default."},
+			{Name: "notify-url-file", Arg: "file",
+				Text: "Post problems to the webhook, such as Slack's, whose URL is in this file. See docs/operate/history.md."},
+			{Name: "heartbeat-url-file", Arg: "file",
+				Text: "Request the URL in this file every minute, so that a service can tell when the whole cluster is silent."},
+			{Name: "notify-name", Arg: "name", Text: "The name of the cluster in notifications. The default is its id."},
 			{Name: "replace", Arg: "old=new", Text: "Give a node another address. It keeps its id."},
 			{Name: "remove", Arg: "host", Text: "Forget a node, after barnabas decommission. At least three voters must remain."},
 			{Name: "promote", Arg: "host", Text: "Make a node a voter, such as to take the place of one that is to be removed."},

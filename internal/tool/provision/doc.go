@@ -18,7 +18,8 @@
 //  2. CA keys, the shared secret and the admin's password are never replaced. A node's key is replaced only
 //     together with its certificate, in one file.
 //  3. Everything but ca.pem is readable only by its owner.
-//  4. In an existing properties file, only a line that is still as it was generated is changed.
+//  4. In an existing properties file, only a line that is still as it was generated is changed, or one of
+//     the notify.* properties that an option sets.
 //  5. A step of a CA change is taken only when every node has loaded the step before. A next CA is
 //     abandoned only while every node has a certificate of the current one.
 //  6. A node's files are written only after they have passed the checks of barnabas start.

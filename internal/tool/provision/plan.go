@@ -277,6 +277,9 @@ func (p *plan) putNodes() error {
 		if err == nil && p.fsync != "" {
 			err = p.putFsync(in(serverFile))
 		}
+		if err == nil {
+			err = p.putNotify(in(serverFile))
+		}
 		if err != nil {
 			return err
 		}

@@ -25,6 +25,7 @@ type request struct {
 	renew        bool
 	fsync        string // the value of fsyncKey that an option asks for, if any
 	step, onlyCA string
+	notify       []setting
 
 	ownCertificates []ownCertificate
 	ownCA           []*x509.Certificate
@@ -90,12 +91,17 @@ func parseRequest(a *cli.Args) (r request, err error) {
 		r.replacements = append(r.replacements, replacement{pair[0], pair[1]})
 	}
 
+	r.notify, err = readNotifySettings(a)
+	if err != nil {
+		return r, err
+	}
+
 	err = r.readOwnCertificates(a)
 	return r, err
 }
 
 func checkOptions(a *cli.Args) error {
-	for _, name := range []string{"out", "rotate-ca", "ca", "client-ca"} {
+	for _, name := range []string{"out", "rotate-ca", "ca", "client-ca", "notify-url-file", "heartbeat-url-file", "notify-name"} {
 		value, err := a.One(name)
 		if err != nil {
 			return err
@@ -131,7 +137,8 @@ func checkOptions(a *cli.Args) error {
 	if err := a.Exclude("demote", "promote", "remove", "replace", "rotate-ca", "check"); err != nil {
 		return err
 	}
-	return a.Exclude("check", "nodes", "external", "replace", "remove", "renew", "fsync", "no-fsync", "rotate-ca", "client-cert", "client-ca")
+	return a.Exclude("check", "nodes", "external", "replace", "remove", "renew", "fsync", "no-fsync", "rotate-ca", "client-cert", "client-ca",
+		"notify-url-file", "heartbeat-url-file", "notify-name")
 }
 
 func parseAddresses(lists []string) ([]address, error) { return parseList(lists, parseAddress) }

@@ -5,7 +5,7 @@ toJson keeps exponents out of large numbers.
 {{- define "barnabas.config" -}}
 {{- $plain := dict }}
 {{- $secret := dict }}
-{{- $secretKey := "(password|secret|token|jaas\\.config|\\.key|\\.key\\.id|connection\\.string|certificate\\.chain|certificates|user\\.info)$" }}
+{{- $secretKey := "(password|secret|token|jaas\\.config|\\.key|\\.key\\.id|connection\\.string|certificate\\.chain|certificates|user\\.info|^notify\\..*url)$" }}
 {{- range $key, $value := .Values.config }}
 {{- $text := ternary (toString $value) (toJson $value) (kindIs "string" $value) }}
 {{- if eq $key "super.users" }}

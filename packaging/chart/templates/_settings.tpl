@@ -187,6 +187,15 @@ so that scaling restarts no pod.
 {{- end }}
 {{- end }}
 {{- end }}
+{{- with (.Values.notify).secret }}
+- name: KAFKA_NOTIFY_URL
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: url}}
+- {name: KAFKA_NOTIFY_NAME, value: {{ $.Values.notify.name | default (print "$(NAMESPACE)/" $name) | quote }}}
+{{- end }}
+{{- with (.Values.notify).heartbeatSecret }}
+- name: KAFKA_NOTIFY_HEARTBEAT_URL
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: url}}
+{{- end }}
 {{- if .Values.registry.validation }}
 - {name: KAFKA_SCHEMA_VALIDATION_ENABLE, value: "true"}
 {{- end }}
