@@ -31,6 +31,7 @@ var layers = []string{
 	"internal/schema",
 	"internal/storage",
 	"internal/security",
+	"internal/clientconn",
 	"internal/replica",
 	"internal/origin",
 	"internal/tier",

@@ -5,8 +5,11 @@ import (
 	"context"
 	"slices"
 
+	"barnabas/internal/clientconn"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -28,4 +31,9 @@ func AllBrokers(ctx context.Context, k kmsg.Requestor) ([]kmsg.DescribeClusterRe
 
 	slices.SortFunc(response.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return response.Brokers, kerr.ErrorForCode(response.ErrorCode)
+}
+
+// DescribeBrokers returns metadata without topics, and does not wait for a hung broker.
+func DescribeBrokers(ctx context.Context, k *kgo.Client) (*kmsg.MetadataResponse, error) {
+	return clientconn.NewBrokersRequest().RequestWith(ctx, clientconn.AnyBroker{Client: k})
 }

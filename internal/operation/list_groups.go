@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/grouplist"
@@ -38,9 +39,7 @@ func ListGroupsThrough(ctx context.Context, k *kgo.Client, send grouplist.Sender
 
 	var seesCoordinators bool
 	describe := func() (*kmsg.MetadataResponse, error) {
-		metadata, err := Hedge(ctx, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
-			return newRequest().RequestWith(ctx, k)
-		})
+		metadata, err := newRequest().RequestWith(ctx, clientconn.AnyBroker{Client: k})
 		seesCoordinators = err == nil && grouplist.ShowsCoordinators(metadata)
 		return metadata, err
 	}
@@ -55,10 +54,8 @@ func ListGroupsThrough(ctx context.Context, k *kgo.Client, send grouplist.Sender
 // coordinatorsRequest chooses the smallest request that shows the coordinators, if the client may see
 // them, and causes no denial. Only a cluster that cannot say which that is gets asked for all its topics.
 func coordinatorsRequest(ctx context.Context, k *kgo.Client) (func() *kmsg.MetadataRequest, error) {
-	seesOffsets, err := Hedge(ctx, func(ctx context.Context) (sees bool, err error) {
-		err = command.Call(ctx, k.Request, adminreq.SeesOffsetsCommand, struct{}{}, &sees)
-		return sees, err
-	})
+	var seesOffsets bool
+	err := command.Call(ctx, clientconn.AnyBroker{Client: k}.Request, adminreq.SeesOffsetsCommand, struct{}{}, &seesOffsets)
 
 	switch {
 	case errors.Is(err, command.ErrUnsupported):
@@ -68,7 +65,7 @@ func coordinatorsRequest(ctx context.Context, k *kgo.Client) (func() *kmsg.Metad
 	case seesOffsets:
 		return grouplist.OffsetsRequest, nil
 	}
-	return func() *kmsg.MetadataRequest { return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}} }, nil
+	return clientconn.NewBrokersRequest, nil
 }
 
 // checkUnseenCoordinators returns ErrUnverified if a broker is down, unless the cluster has no offsets topic.

@@ -26,12 +26,12 @@ func TestAPasswordThatNoBrokerCanCheckIsNotAccepted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer all.close()
-	options, err := o.loginOptions("app", "old")
+	connector, err := o.loginConnector("app", "old")
 	if err != nil {
 		t.Fatal(err)
 	}
-	remembered := newAccount(options)
-	remembered.key, remembered.login = sha256.Sum256([]byte("app:old")), weblogin.NewHedgedLogin(options)
+	remembered := newAccount(connector)
+	remembered.key, remembered.login = sha256.Sum256([]byte("app:old")), weblogin.NewLogin(connector, nil)
 	all.add(remembered)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

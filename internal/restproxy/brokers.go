@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,8 +18,6 @@ import (
 const (
 	// metadataAge bounds how long keys are hashed by the old count after partitions were added.
 	metadataAge = time.Second
-	// hedgeAfter is when a lookup asks a further broker. A frozen one would otherwise delay the requests to all topics.
-	hedgeAfter = 500 * time.Millisecond
 	// metadataTimeout ends a lookup that no broker responds to.
 	metadataTimeout = 3 * time.Second
 	// pipelineDepth is how many requests of one connection a Barnabas broker reads ahead. Kafka reads one.
@@ -49,11 +48,11 @@ type brokers struct {
 }
 
 func (b brokers) describe(ctx context.Context, topic string, fresh bool) (kmsg.MetadataResponseTopic, error) {
-	return askAny(ctx, b.wanted, func(ctx context.Context) (kmsg.MetadataResponseTopic, error) { return b.lookUp(ctx, topic, fresh) })
+	return askAny(ctx, b, func(ctx context.Context) (kmsg.MetadataResponseTopic, error) { return b.lookUp(ctx, topic, fresh) })
 }
 
 func (b brokers) newProducerID(ctx context.Context) (int64, error) {
-	return askAny(ctx, b.wanted, func(ctx context.Context) (int64, error) {
+	return askAny(ctx, b, func(ctx context.Context) (int64, error) {
 		response, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, b.client)
 		if err != nil {
 			return 0, err
@@ -62,37 +61,17 @@ func (b brokers) newProducerID(ctx context.Context) (int64, error) {
 	})
 }
 
-// askAny returns the first result of a request that any broker serves, and sends it to another every hedgeAfter.
-func askAny[T any](ctx, wanted context.Context, ask func(context.Context) (T, error)) (none T, err error) {
-	if wanted.Err() != nil {
+// askAny returns the first result of a request that any broker serves. A frozen one would otherwise delay the requests to all topics.
+func askAny[T any](ctx context.Context, b brokers, ask func(context.Context) (T, error)) (none T, err error) {
+	if b.wanted.Err() != nil {
 		return none, errAbandoned
 	}
-
-	type result struct {
-		value T
-		err   error
-	}
-	first := make(chan result, 1)
-	for {
+	return clientconn.Ask(ctx, b.client, func(ctx context.Context) (T, error) {
 		// A lookup that is no longer needed goes on. Canceling it would close the connection under those of other requests.
-		go func() {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), metadataTimeout)
-			defer cancel()
-			value, err := ask(ctx)
-			select {
-			case first <- result{value, err}:
-			default:
-			}
-		}()
-
-		select {
-		case r := <-first:
-			return r.value, r.err
-		case <-ctx.Done():
-			return none, ctx.Err()
-		case <-time.After(hedgeAfter):
-		}
-	}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), metadataTimeout)
+		defer cancel()
+		return ask(ctx)
+	})
 }
 
 // lookUp asks one broker. Successive calls go to different ones.

@@ -1,13 +1,14 @@
 package restproxy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config"
 	"barnabas/internal/sys/admission"
-	"barnabas/internal/tool/cli"
 	"barnabas/internal/weblogin"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +32,8 @@ type Options struct {
 	Admission   *admission.Controller
 	Routes      weblogin.Routes
 	BrokerHosts []string // the advertised names, which senders may use too
+
+	watch *clientconn.Watch // of the server, for all accounts
 }
 
 // needsToken counts all TLS as credentials, since a key store can come from several places.
@@ -45,7 +48,7 @@ func (o *Options) check() error {
 	}
 
 	switch {
-	case !cli.ValidServers(o.Bootstrap):
+	case !clientconn.ValidServers(o.Bootstrap):
 		return fmt.Errorf("bootstrap servers %q: expected HOST:PORT,HOST:PORT", o.Bootstrap)
 	case o.Unencrypted():
 		return fmt.Errorf("passwords and tokens would reach %s unencrypted; set a TLS certificate, or listen on loopback behind an HTTPS proxy", o.Listen)
@@ -55,35 +58,26 @@ func (o *Options) check() error {
 		return nil
 	}
 
-	switch cli.Mechanism(o.Properties) {
+	switch clientconn.Mechanism(o.Properties) {
 	case "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512":
-		_, err := o.loginOptions("anyone", "unused")
+		_, err := o.loginConnector("anyone", "unused")
 		return err
 	}
 	return errors.New("logging in needs security.protocol=SASL_SSL or SASL_PLAINTEXT, and a PLAIN or SCRAM sasl.mechanism, " +
 		"in --command-config or rest.command.config")
 }
 
-// loginOptions returns the options of a client that has a sender's password in place of the proxy's.
-func (o *Options) loginOptions(user, password string) ([]kgo.Opt, error) {
-	return o.clientOptions(cli.WithLogin(o.Properties, cli.Mechanism(o.Properties), user, password))
+// loginConnector returns a connector that has a sender's password in place of the proxy's.
+func (o *Options) loginConnector(user, password string) (*clientconn.Connector, error) {
+	return o.connector(clientconn.WithLogin(o.Properties, clientconn.Mechanism(o.Properties), user, password))
 }
 
-// clientOptions reads the key stores that the properties name, and opens no connection.
-func (o *Options) clientOptions(properties map[string]string) ([]kgo.Opt, error) {
-	options, err := cli.ClientOptions(o.Bootstrap, properties, o.JVM)
-	if err != nil {
-		return nil, err
-	}
-	dialer, err := weblogin.Dialer(properties, o.JVM, o.Routes.Dial)
-	if err != nil {
-		return nil, err
-	}
-	if properties["client.id"] == "" {
-		options = append(options, kgo.ClientID("barnabas-rest-proxy"))
-	}
+// connector reads the key stores that the properties name, and opens no connection.
+func (o *Options) connector(properties map[string]string) (*clientconn.Connector, error) {
+	cluster := clientconn.Config{Servers: o.Bootstrap, Properties: properties, JVM: o.JVM, Dial: o.Routes.Dial, Watch: o.watch}
+	id := cmp.Or(properties["client.id"], "barnabas-rest-proxy")
 
 	// The client puts its own acks into every Produce request. The timeout leaves a request time
 	// to find the successor of a frozen leader.
-	return append(options, dialer, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.RequestTimeoutOverhead(5*time.Second)), nil
+	return clientconn.New(cluster, kgo.ClientID(id), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.RequestTimeoutOverhead(5*time.Second))
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config"
-	"barnabas/internal/tool/cli"
 	"barnabas/internal/weblogin"
 )
 
@@ -30,7 +30,7 @@ func FromBroker(c *config.Broker, advertised []config.Listener) (*Options, error
 	}
 
 	var err error
-	if o.Properties, err = cli.ReadProperties(c.String("rest.command.config")); err != nil {
+	if o.Properties, err = clientconn.ReadProperties(c.String("rest.command.config")); err != nil {
 		return nil, fmt.Errorf("rest.command.config: %w", err)
 	}
 	if o.Bootstrap == "" {

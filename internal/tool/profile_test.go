@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/tool/cli"
 )
 
@@ -36,7 +37,7 @@ func saveProd(t *testing.T) string {
 	props := map[string]string{
 		"bootstrap.servers": "a:1,b:1", "security.protocol": "SASL_PLAINTEXT", "ssl.truststore.location": "ca.pem",
 	}
-	text := cli.FormatProperties(cli.WithLogin(props, "SCRAM-SHA-512", "admin", "secret"))
+	text := cli.FormatProperties(clientconn.WithLogin(props, "SCRAM-SHA-512", "admin", "secret"))
 	if err := os.WriteFile("admin.properties", []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -141,7 +141,7 @@ func createACL(r *request, in aclRow) (string, error) {
 		return "", err
 	}
 
-	message := "Added " + cli.Counted(len(bindings), "ACL") + "."
+	message := "Added " + prose.Count(len(bindings), "ACL") + "."
 	if bindings[0].Entry.DeniesGroup() {
 		message += " Note that " + acl.GroupDenyWarning + "."
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/operation/topics"
@@ -39,7 +40,9 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 			return nil, invalid("The name is missing.")
 		}
 		unanswered := r.identity.unanswered.count.Load()
-		outcome, err := do(r, in)
+		var outcome O
+		var err error
+		hasLost := clientconn.Attempt(r.kafka, func() { outcome, err = do(r, in) })
 		log := r.server.log
 		if r.session != nil {
 			log = log.With("user", r.user())
@@ -52,7 +55,7 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 
 		if err != nil && !errors.As(err, new(*failedChange)) {
 			failed := &failedChange{error: err}
-			if r.identity.unanswered.count.Load() != unanswered {
+			if hasLost || r.identity.unanswered.count.Load() != unanswered {
 				failed.result = unknownResult
 			}
 			err = failed
@@ -220,11 +223,8 @@ func (r *request) send(record *kgo.Record, opts ...kgo.Opt) error {
 	defaults := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RecordRetries(0),
 		kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression())}
 	var reasons records.Reasons
-	watching, err := reasons.Watch(r.identity.kafkaOptions)
-	if err != nil {
-		return err
-	}
-	producer, err := kgo.NewClient(slices.Concat(r.identity.kafkaOptions, defaults, opts, watching)...)
+	connector := r.identity.connector
+	producer, err := connector.Open(slices.Concat(defaults, opts, reasons.Watch(connector.Dial))...)
 	if err != nil {
 		return err
 	}

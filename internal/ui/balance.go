@@ -10,9 +10,9 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/inspect"
+	"barnabas/internal/operation/moves"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/tool/diagnose"
-	"barnabas/internal/tool/rebalance"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -33,7 +33,7 @@ func balanceError(err error) error {
 }
 
 func getBalance(r *request) (any, error) {
-	s, err := diagnose.DescribeStatus(r.ctx, r.kafka)
+	s, err := inspect.DescribeStatus(r.ctx, r.kafka)
 	if err != nil {
 		return nil, balanceError(err)
 	}
@@ -66,7 +66,7 @@ func (in movesRequest) scope(r *request) (string, error) {
 func (in movesRequest) intent(r *request) (mover.Intent, error) {
 	switch in.Action {
 	case "rebalance":
-		return rebalance.RebalanceIntent(), nil
+		return moves.RebalanceIntent(), nil
 	case "decommission":
 		id, err := strconv.ParseUint(in.Name, 10, 31)
 		if err != nil {
@@ -97,7 +97,7 @@ func (in movesRequest) plan(r *request) (mover.Intent, *balance.Plan, error) {
 	if err != nil {
 		return intent, nil, err
 	}
-	plan, err := rebalance.PlanMoves(r.ctx, r.kafka, intent.Goal)
+	plan, err := moves.Plan(r.ctx, r.kafka, intent.Goal)
 	return intent, plan, balanceError(err)
 }
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/coordinatorlog"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
-	"barnabas/internal/tool/coordinatorlog"
 )
 
 // decoder reads the query's formats, and the topic's files in the schema directory.

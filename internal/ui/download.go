@@ -14,7 +14,6 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -222,7 +221,7 @@ func (p *piece) leave(plan records.Plan) {
 // Record implements records.Sink.
 func (p *piece) Record(r records.Record) error {
 	if p.csv == nil {
-		line, err := cli.RecordJSON{ExactHeaders: true}.Line(r.Record)
+		line, err := records.JSONForm{ExactHeaders: true}.Line(r.Record)
 		if err != nil {
 			return err
 		}

@@ -35,7 +35,7 @@ func TestATopicsConsumersTakeFewRequestsBesideManyGroups(t *testing.T) {
 		barnabastest.WithProperty("group.initial.rebalance.delay.ms", "0"))
 	s, k := serveCluster(t, c)
 	var requests requestCounter
-	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.WithHooks(&requests))
+	s.own.connector.Options = append(s.own.connector.Options, kgo.WithHooks(&requests))
 
 	for i := range int32(30) {
 		must(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: i % 3}).FirstErr())

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"barnabas/barnabastest"
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/clientconn"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -42,7 +42,7 @@ func TestAnOutageIsNeverShownAsHealthy(t *testing.T) {
 	c := barnabastest.Start(t, barnabastest.WithBrokers(3), barnabastest.WithVoters(3), barnabastest.WithTopic("orders", 3))
 	s := serve(t, Options{Bootstrap: c.Addrs()[0]})
 	var described configRequests
-	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.WithHooks(&described))
+	s.own.connector.Options = append(s.own.connector.Options, kgo.WithHooks(&described))
 
 	c.Stop(2)
 	var down *brokerRow
@@ -100,7 +100,7 @@ func TestAnOrdinaryUsersPagesCauseNoDenial(t *testing.T) {
 	_, err = kadm.NewClient(k).CreateACLs(t.Context(), read)
 	must(t, err)
 
-	login := cli.WithLogin(map[string]string{"security.protocol": "SASL_PLAINTEXT"}, "PLAIN", "alice", "secret")
+	login := clientconn.WithLogin(map[string]string{"security.protocol": "SASL_PLAINTEXT"}, "PLAIN", "alice", "secret")
 	s := serve(t, Options{Bootstrap: sasl, Properties: login, TokenFile: writeFile(t, testToken)})
 	for _, page := range []string{
 		"overview", "totals", "verdict", "topics", "topic?name=orders", "groups", "clients",

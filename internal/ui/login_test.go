@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"barnabas/barnabastest"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
-	"barnabas/internal/tool/cli"
 	"barnabas/internal/weblogin"
 	"barnabas/test/support/real"
 
@@ -49,7 +49,7 @@ func TestLoginNeedsPasswordsAndEncryption(t *testing.T) {
 }
 
 func TestAPersonGetsNoneOfTheUIsCredentials(t *testing.T) {
-	own := cli.WithLogin(scramProperties, "SCRAM-SHA-256", "ui", "lent")
+	own := clientconn.WithLogin(scramProperties, "SCRAM-SHA-256", "ui", "lent")
 	own["basic.auth.user.info"] = "ui:lent"
 	own["schema.registry.bearer.auth.token"] = "lent"
 	own["ssl.keystore.location"] = "lent.pem"

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -54,10 +54,9 @@ func explain(err error) *problem {
 		err = shards.Errs[0].Err
 	}
 
-	text := cli.ErrorText(err)
+	text := operation.ErrorText(err)
 	code, fromBroker := errors.AsType[*kerr.Error](err)
-	_, usage := errors.AsType[*cli.UsageError](err)
-	_, script := errors.AsType[*cli.ScriptError](err)
+	_, isWorded := errors.AsType[*operation.WordedError](err)
 	switch {
 	case isDenial(err):
 		return &problem{http.StatusForbidden, text, "Grant the UI's principal access, or set other credentials with " + credentialsOption + ". " + aclHelp}
@@ -75,8 +74,22 @@ func explain(err error) *problem {
 		return &problem{http.StatusForbidden, "The znode's ACL denies access.", `Run "barnabas ui" with a JAAS Client section in KAFKA_OPTS, or with --zk-tls-config-file.`}
 	case fromBroker && code.Retriable:
 		return &problem{http.StatusServiceUnavailable, text, "The Overview page shows which brokers and partitions are unavailable."}
-	case fromBroker, usage, script:
+	case fromBroker, isWorded:
 		return &problem{status: http.StatusBadRequest, Message: text}
 	}
 	return &problem{http.StatusBadGateway, text, "Check that the brokers are running, that their advertised.listeners are reachable from the UI's host, and that security.protocol in " + credentialsOption + " matches."}
+}
+
+// withSilentBrokers names the brokers that hang in a failure of the cluster, whose error may be only that a step ran out of time.
+func (s *Server) withSilentBrokers(p *problem) *problem {
+	if p.status < http.StatusBadGateway {
+		return p
+	}
+	named := *p
+	for _, silent := range s.options.watch.Overdue() {
+		if !strings.Contains(named.Message, silent.Broker()) {
+			named.Message = fmt.Sprintf("%s (%v)", named.Message, silent)
+		}
+	}
+	return &named
 }

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/queues"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -46,7 +45,7 @@ func (r *request) viewReplay(replay *queues.Replay, outcome queues.Outcome) repl
 // replayClient returns a client that the caller closes. With the shared one, the progress would
 // expire like any offset, and a later replay would send every letter again.
 func (r *request) replayClient() (*kgo.Client, error) {
-	return kgo.NewClient(slices.Concat(r.identity.kafkaOptions, queues.ClientOptions())...)
+	return r.identity.connector.Open(queues.ClientOptions()...)
 }
 
 func (r *request) planReplay(ctx context.Context, k *kgo.Client, group string, within *queues.Extent) (*queues.Replay, error) {
@@ -133,7 +132,7 @@ func whyStopped(ctx context.Context, err error) string {
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return "A replay in the web UI stops after 30 seconds, or when its session ends."
 	}
-	return cli.ErrorText(err) + " The last letters may arrive twice."
+	return operation.ErrorText(err) + " The last letters may arrive twice."
 }
 
 // passed returns the group's letters that an outcome has sent or skipped.

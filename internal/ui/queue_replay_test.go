@@ -68,9 +68,9 @@ func TestAReplayThatIsStoppedSendsNoLetterTwice(t *testing.T) {
 		defer closeTab()
 		id, err := newIdentity(s.options)
 		must(t, err)
-		person := &session{identity: id, login: weblogin.NewLogin(id.kafkaOptions, nil)}
+		person := &session{identity: id, login: weblogin.NewLogin(id.connector, nil)}
 		stops := replayStops{"a closed tab": closeTab, "a timeout": timeOut, "a sign-out": func() { s.sessions.end(person) }}
-		id.kafkaOptions = append(id.kafkaOptions, kgo.WithHooks(onProduce(sync.OnceFunc(func() { interrupt(stops) }))))
+		id.connector.Options = append(id.connector.Options, kgo.WithHooks(onProduce(sync.OnceFunc(func() { interrupt(stops) }))))
 
 		request := httptest.NewRequestWithContext(ctx, http.MethodPost, "/api/replay", strings.NewReader(confirmed))
 		request.Header.Set("Content-Type", "application/json")

@@ -6,10 +6,10 @@ import (
 	"regexp"
 	"time"
 
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
 	"barnabas/internal/sys/semaphore"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -43,9 +43,9 @@ func (r *request) ownRegistry() (registry *schema.Registry, err error) {
 		if time.Now().After(id.found.expires) {
 			var found *schema.Registry
 			dial := r.server.options.dial
-			props, err := cli.FindRegistryVia(r.ctx, r.kafka, id.properties, dial)
+			props, err := registries.FindVia(r.ctx, r.kafka, id.properties, dial)
 			if err == nil {
-				found, err = cli.NewRegistryVia(withRegistryToken(props, id.idToken), dial)
+				found, err = registries.NewVia(withRegistryToken(props, id.idToken), dial)
 			}
 			if r.ctx.Err() != nil {
 				return r.ctx.Err()

@@ -37,23 +37,15 @@ func unsent(err error) error {
 	return &failedChange{err, notDone}
 }
 
-// unansweredChanges counts the changing requests whose response a client has lost. The client repeats such a request,
-// and a broker rejects the repetition if the first has, for example, created the topic.
-type unansweredChanges struct{ count atomic.Int64 }
+// unansweredCommits counts the offset commits whose response a client has lost. Unlike other changes, the client
+// repeats those, and a broker may reject the repetition although the first has taken effect.
+type unansweredCommits struct{ count atomic.Int64 }
 
 // OnBrokerE2E implements [kgo.HookBrokerE2E].
-func (u *unansweredChanges) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
+func (u *unansweredCommits) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
 	// A request that has waited behind the one whose read failed has no error of its own.
 	hasResponse := e.ReadErr == nil && e.BytesRead > 0
-	if hasResponse || e.BytesWritten == 0 {
-		return
-	}
-
-	switch kmsg.Key(key) {
-	case kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics, kmsg.DeleteRecords,
-		kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
-		kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments,
-		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterClientQuotas, kmsg.AlterUserSCRAMCredentials:
+	if kmsg.Key(key) == kmsg.OffsetCommit && !hasResponse && e.BytesWritten > 0 {
 		u.count.Add(1)
 	}
 }

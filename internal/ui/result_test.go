@@ -46,10 +46,10 @@ func (c *deafConn) Read(response []byte) (int, error) {
 
 func TestARecordWhoseAcknowledgmentIsLostMayHaveBeenStored(t *testing.T) {
 	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 1)))
-	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	s.own.connector.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
 		return &deafConn{Conn: conn, marker: "unheard"}, err
-	}))
+	}
 
 	post(t, s, "produce", `{"name":"t","value":"dW5oZWFyZA=="}`, http.StatusBadGateway, `"result":"unknown"`)
 	if got := endOffset(t, k, "t", 0); got != 1 {
@@ -71,14 +71,14 @@ func (c *forgetfulConn) Write(request []byte) (int, error) {
 	return c.Conn.Write(request)
 }
 
-func TestAChangeWhoseRepetitionIsRejectedMayHaveBeenMade(t *testing.T) {
+func TestAChangeWhoseResponseIsLostMayHaveBeenMade(t *testing.T) {
 	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 1)))
 	commit(t, k, "g", "t", 0, 0)
 	var lose atomic.Int32
-	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	s.own.connector.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
 		return &forgetfulConn{deafConn{Conn: conn}, &lose}, err
-	}))
+	}
 
 	for _, c := range []struct {
 		key          kmsg.Key

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
 	"barnabas/internal/security/acl"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -53,7 +53,7 @@ func (r *request) authorizeSubject(subject string, op acl.Operation) error {
 
 	meta, err := r.metadata(topic)
 	if err != nil {
-		return &problem{http.StatusServiceUnavailable, needs + " No broker has confirmed that right, so nothing was changed.", cli.ErrorText(err)}
+		return &problem{http.StatusServiceUnavailable, needs + " No broker has confirmed that right, so nothing was changed.", operation.ErrorText(err)}
 	}
 	return judgeSubjectAccess(meta.Topics, topic, op, needs)
 }

@@ -10,7 +10,6 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -91,7 +90,7 @@ func (r *request) searchPage(fields fieldNames) (*search, error) {
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
 			return nil, errNoRead
 		} else if err != nil {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, cli.ErrorText(err)))
+			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, operation.ErrorText(err)))
 		}
 
 		s.setSortTimes(found)

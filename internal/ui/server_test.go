@@ -120,7 +120,7 @@ func TestNoConnectionIsOpenWithoutABrowser(t *testing.T) {
 	zk := s.options.ZooKeeper
 	zk.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
 	s.zookeeper.Open = func() (*ensemble, error) { return newEnsemble(zk) }
-	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.Dialer(dial))
+	s.own.connector.Dial = dial
 	for range 2 { // a client that existed before the first request would have another dialer
 		if get[overview](t, s, "overview"); open.Load() < 2 {
 			t.Fatalf("%d connections after a request", open.Load())

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"barnabas/barnabastest"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config"
-	"barnabas/internal/tool/cli"
 	"barnabas/internal/ui/signon"
 	"barnabas/test/support/openid"
 	"barnabas/test/support/real"
@@ -74,7 +74,7 @@ func startSignOnCluster(t *testing.T, options ...barnabastest.Option) signOnClus
 
 // serve starts a UI whose own principal may do everything, so that whatever leaks from it would show.
 func (c signOnCluster) serve(t *testing.T, bootstrap string, changes map[string]string) *Server {
-	properties := cli.WithLogin(c.provider.Properties(), "PLAIN", "admin", "secret")
+	properties := clientconn.WithLogin(c.provider.Properties(), "PLAIN", "admin", "secret")
 	properties["security.protocol"] = "SASL_PLAINTEXT"
 	maps.Copy(properties, changes)
 	return serve(t, Options{Bootstrap: bootstrap, Properties: properties, Login: true})
@@ -345,7 +345,7 @@ func TestSingleSignOnNeedsLoginAndASecret(t *testing.T) {
 }
 
 func TestARegistryGetsOnlyTheIDTokenAndOnlyEncrypted(t *testing.T) {
-	own := cli.WithLogin(map[string]string{"security.protocol": "SASL_SSL"}, "PLAIN", "ui", "lent")
+	own := clientconn.WithLogin(map[string]string{"security.protocol": "SASL_SSL"}, "PLAIN", "ui", "lent")
 	own["basic.auth.user.info"] = "ui:lent"
 	own["bearer.auth.token"] = "lent"
 	for url, want := range map[string]string{

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/users"
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 type userRow struct {
@@ -60,7 +60,7 @@ func alterUser(r *request, in userChange) (string, error) {
 }
 
 func (r *request) caller() users.Caller {
-	return users.Caller{User: cli.UserOf(r.identity.properties), Mechanism: cli.Mechanism(r.identity.properties)}
+	return users.Caller{User: clientconn.UserOf(r.identity.properties), Mechanism: clientconn.Mechanism(r.identity.properties)}
 }
 
 func createUser(r *request, in userChange) (string, error) {
@@ -112,7 +112,7 @@ func setPasswordAndRevoke(r *request, user users.User, password string) (string,
 		if err != nil {
 			return "", invalid("Cannot log in with that password: %v.", err)
 		}
-		client, err = kgo.NewClient(id.kafkaOptions...)
+		client, err = id.connector.Open()
 		if err != nil {
 			return "", err
 		}
@@ -136,7 +136,7 @@ func deleteUser(r *request, in userChange) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	outcome := fmt.Sprintf("Deleted user %s and %s.", in.Name, cli.Counted(len(deletion.ACLs), "ACL"))
+	outcome := fmt.Sprintf("Deleted user %s and %s.", in.Name, prose.Count(len(deletion.ACLs), "ACL"))
 	if in.Mechanism != "" {
 		if err := deletion.OnlyPassword(in.Mechanism); err != nil {
 			return "", err

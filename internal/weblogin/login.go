@@ -4,17 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"strings"
 	"time"
 	"unicode"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -29,26 +27,18 @@ var ErrRejected = errors.New("the login was rejected")
 
 // Login is one person's credential, and the time at which a broker last accepted it.
 type Login struct {
-	options  []kgo.Opt
-	accepted func(context.Context, *kgo.Client) error
+	connector *clientconn.Connector
+	accepted  func(context.Context, *kgo.Client) error
 
 	verifying semaphore.Semaphore // guards verified, and the calls of accepted
 	verified  time.Time
-	seeds     *seedChoice // nil unless the login is hedged; guarded like verified
 }
 
-// NewLogin returns a login that is not yet verified. The credential is in the options of a client,
+// NewLogin returns a login that is not yet verified. The credential is in the connector,
 // and may be for any SASL mechanism. accepted may be nil. It is called with the client of each
 // successful check, one call at a time, to ask the cluster more about the person. Its error fails the check.
-func NewLogin(options []kgo.Opt, accepted func(context.Context, *kgo.Client) error) *Login {
-	return &Login{options: options, accepted: accepted, verifying: semaphore.New(1)}
-}
-
-// NewHedgedLogin is NewLogin for a sender that cannot wait while one bootstrap server hangs.
-func NewHedgedLogin(options []kgo.Opt) *Login {
-	l := NewLogin(options, nil)
-	l.seeds = &seedChoice{first: rand.IntN(math.MaxInt16)}
-	return l
+func NewLogin(connector *clientconn.Connector, accepted func(context.Context, *kgo.Client) error) *Login {
+	return &Login{connector: connector, accepted: accepted, verifying: semaphore.New(1)}
 }
 
 // Verify logs in on a new connection, unless that was done within maxAge.
@@ -60,17 +50,14 @@ func (l *Login) Verify(ctx context.Context, maxAge time.Duration) error {
 
 		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 		defer cancel()
-		k, err := kgo.NewClient(l.options...)
+		k, err := l.connector.Open()
 		if err != nil {
 			return err
 		}
 		defer k.Close()
 
-		if l.seeds != nil {
-			err = l.seeds.logIn(ctx, k)
-		} else {
-			err = logIn(ctx, k)
-		}
+		// A request for no topics needs no rights, so it fails only for the login.
+		_, err = clientconn.NewBrokersRequest().RequestWith(ctx, clientconn.AnyBroker{Client: k})
 		if errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return fmt.Errorf("%w: %w", ErrRejected, err)
 		}
@@ -82,12 +69,6 @@ func (l *Login) Verify(ctx context.Context, maxAge time.Duration) error {
 		}
 		return err
 	})
-}
-
-// logIn sends a request for no topics. That needs no rights, so it fails only for the login.
-func logIn(ctx context.Context, to kmsg.Requestor) error {
-	_, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, to)
-	return err
 }
 
 // CheckPassword returns ErrRejected for a name and password that no SASL exchange can carry. A

@@ -7,9 +7,6 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/security"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -53,15 +50,4 @@ func (r Routes) Dial(ctx context.Context, network, address string) (net.Conn, er
 	}
 	dialer := net.Dialer{Timeout: dialTimeout}
 	return dialer.DialContext(ctx, network, address)
-}
-
-// Dialer returns the option that makes a client connect with dial, and with the TLS settings of
-// its properties.
-func Dialer(properties map[string]string, jvm config.JVMOptions, dial func(ctx context.Context, network, address string) (net.Conn, error)) (kgo.Opt, error) {
-	client := security.Client{Properties: security.FromMap(properties), JVM: jvm}
-	asked, err := client.Protection()
-	if asked.TLS {
-		dial, err = client.TLSDialer(dial)
-	}
-	return kgo.Dialer(dial), err
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"barnabas/internal/operation"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,7 +15,7 @@ import (
 func Enforced(ctx context.Context, client *kgo.Client) (bool, error) {
 	few := All()
 	few.Resource = acl.Cluster
-	_, err := operation.Hedge(ctx, func(ctx context.Context) ([]acl.Binding, error) { return Find(ctx, client, few) })
+	_, err := clientconn.Ask(ctx, client, func(ctx context.Context) ([]acl.Binding, error) { return Find(ctx, client, few) })
 
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):

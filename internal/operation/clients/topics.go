@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -74,22 +75,17 @@ func explainTopicError(name string, err error) error {
 
 // readMetadata describes the named topics, or all. It bypasses the client's cache, which may predate a move.
 func readMetadata(ctx context.Context, k *kgo.Client, names ...string) (*kmsg.MetadataResponse, error) {
-	responder, _, err := operation.FindResponder(ctx, k, operation.NewBrokersRequest)
+	responder, _, err := clientconn.FindResponder(ctx, k, clientconn.NewBrokersRequest())
 	if err != nil {
 		return nil, err
 	}
-	return operation.ReadOnce(ctx, responder, func(broker kmsg.Requestor) (*kmsg.MetadataResponse, error) {
-		return readMetadataAt(ctx, broker, names...)
-	})
-}
 
-func readMetadataAt(ctx context.Context, broker kmsg.Requestor, names ...string) (*kmsg.MetadataResponse, error) {
 	var request kmsg.MetadataRequest
 	for _, name := range names {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 
-	response, err := request.RequestWith(ctx, broker)
+	response, err := request.RequestWith(ctx, responder)
 	switch {
 	case err != nil:
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/protocol/grouplist"
@@ -39,15 +40,13 @@ type survey struct {
 }
 
 func takeSurvey(ctx context.Context, k *kgo.Client) (*survey, error) {
-	responder, _, err := operation.FindResponder(ctx, k, operation.NewBrokersRequest)
+	responder, _, err := clientconn.FindResponder(ctx, k, clientconn.NewBrokersRequest())
 	if err != nil {
 		return nil, err
 	}
-	metadata, err := operation.ReadOnce(ctx, responder, func(broker kmsg.Requestor) (*kmsg.MetadataResponse, error) {
-		request := kmsg.NewPtrMetadataRequest()
-		request.IncludeTopicAuthorizedOperations = true
-		return request.RequestWith(ctx, broker)
-	})
+	request := kmsg.NewPtrMetadataRequest()
+	request.IncludeTopicAuthorizedOperations = true
+	metadata, err := request.RequestWith(ctx, responder)
 	if err != nil {
 		return nil, err
 	}

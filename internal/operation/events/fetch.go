@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/diagnosis/survey"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
@@ -16,7 +17,6 @@ import (
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Query selects events. An empty name selects all.
@@ -133,9 +133,7 @@ func listBrokers(ctx context.Context, k *kgo.Client) ([]broker, error) {
 		return nil, err
 	}
 
-	listed, err := operation.Hedge(ctx, func(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
-		return operation.AllBrokers(ctx, survey.AnyBroker{Client: k})
-	})
+	listed, err := operation.AllBrokers(ctx, clientconn.AnyBroker{Client: k})
 	if command.LacksAPI(err) { // before 2.8
 		return nil, errors.New("the broker runs Apache Kafka, which keeps no history")
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/operation"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/eventreq"
@@ -48,7 +48,7 @@ func Recent(ctx context.Context, k *kgo.Client, q Query, silent ...int32) *Histo
 // isAvailable asks one broker whether it would give the caller a history. It looks at the rights first,
 // since each request without them would add a denial to a broker's log.
 func isAvailable(ctx context.Context, k *kgo.Client) bool {
-	broker, _, err := operation.FindResponder(ctx, k, operation.NewBrokersRequest)
+	broker, _, err := clientconn.FindResponder(ctx, k, clientconn.NewBrokersRequest())
 	if err != nil {
 		return false
 	}

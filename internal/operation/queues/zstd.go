@@ -2,7 +2,8 @@ package queues
 
 import (
 	"bytes"
-	"slices"
+
+	"barnabas/internal/clientconn"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,5 +23,5 @@ func newZstdClient(k *kgo.Client) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kgo.NewClient(append(slices.Clone(k.Opts()), kgo.WithCompressor(wideZstd{encoder}))...)
+	return clientconn.OpenLike(k, kgo.WithCompressor(wideZstd{encoder}))
 }

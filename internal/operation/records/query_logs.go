@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/sys/pacing"
 
@@ -37,7 +38,7 @@ type partitionLog struct {
 
 // describe returns the query's partitions, and notes their leaders.
 func (r *run) describe(ctx context.Context) ([]int32, error) {
-	meta, err := operation.Hedge(ctx, func(ctx context.Context) (kadm.Metadata, error) {
+	meta, err := clientconn.Ask(ctx, r.client, func(ctx context.Context) (kadm.Metadata, error) {
 		return kadm.NewClient(r.client).Metadata(ctx, r.Topic)
 	})
 	if err != nil {

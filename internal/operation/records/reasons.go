@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -47,16 +47,8 @@ func (r Rejection) String() string {
 	return r.Message
 }
 
-// Watch returns the options for a producer of one topic. They connect as the given ones do, and must follow them.
-func (r *Reasons) Watch(options []kgo.Opt) ([]kgo.Opt, error) {
-	// Only a client shows the function that results from its options. Without a request, it opens no connection.
-	holder, err := kgo.NewClient(append(slices.Clone(options), kgo.DisableClientMetrics())...)
-	if err != nil {
-		return nil, err
-	}
-	defer holder.Close()
-	dial := holder.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-
+// Watch returns the options for a producer of one topic that connects with dial. They must follow its other options.
+func (r *Reasons) Watch(dial security.DialFunc) []kgo.Opt {
 	watching := kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
@@ -64,7 +56,7 @@ func (r *Reasons) Watch(options []kgo.Opt) ([]kgo.Opt, error) {
 		}
 		return &watchedConn{Conn: conn, reasons: r}, nil
 	})
-	return []kgo.Opt{watching, kgo.WithHooks(r)}, nil
+	return []kgo.Opt{watching, kgo.WithHooks(r)}
 }
 
 // OnProduceRecordUnbuffered implements kgo.HookProduceRecordUnbuffered. It runs before the record's callback.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
@@ -46,7 +47,7 @@ func OwnerOf(ctx context.Context, broker kmsg.Requestor, topic string) (owner *a
 // List returns the teams with their figures, for which it gives the brokers the timeout. A sum that lacks a
 // broker's share is unknown, so that no team seems to use less than it does.
 func List(ctx context.Context, k *kgo.Client, timeout time.Duration) (Listing, error) {
-	responder, _, err := operation.FindResponder(ctx, k, operation.NewBrokersRequest)
+	responder, _, err := clientconn.FindResponder(ctx, k, clientconn.NewBrokersRequest())
 	if err != nil {
 		return Listing{}, err
 	}

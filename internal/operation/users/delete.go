@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
@@ -39,7 +40,7 @@ func PlanDeletion(ctx context.Context, client *kgo.Client, caller Caller, name s
 	}
 	d := &Deletion{Name: name, Mechanisms: user.Mechanisms()}
 	if !sharesPrincipal(name) {
-		d.ACLs, err = operation.Hedge(ctx, func(ctx context.Context) ([]acl.Binding, error) {
+		d.ACLs, err = clientconn.Ask(ctx, client, func(ctx context.Context) ([]acl.Binding, error) {
 			return acls.Find(ctx, client, aclsOf(name, acl.Allow))
 		})
 		if err != nil && !errors.Is(err, kerr.SecurityDisabled) {

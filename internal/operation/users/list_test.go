@@ -71,57 +71,6 @@ func TestAllUsersAreReadOnceAndPastAFailingBroker(t *testing.T) {
 	}
 }
 
-func TestAllUsersAreReadPastABrokerThatHangsDuringTheRead(t *testing.T) {
-	direct := connect(t)
-	create(t, direct, Caller{}, NewUser{Name: "app", Rights: Rights{Consume: []string{"logs"}}})
-	address := direct.OptValue(kgo.SeedBrokers).([]string)[0]
-
-	for name, c := range map[string]struct {
-		isCostly func(key kmsg.Key, frame []byte) bool
-		findsApp func(context.Context, *kgo.Client) (bool, error)
-	}{
-		"users": {readsAllUsers, func(ctx context.Context, client *kgo.Client) (bool, error) {
-			listed, err := List(ctx, client)
-			return len(listed) > 0 && listed[0].Name == "app", err
-		}},
-		"ACLs": {func(key kmsg.Key, _ []byte) bool { return key == kmsg.DescribeACLs },
-			func(ctx context.Context, client *kgo.Client) (bool, error) {
-				access, err := Access(ctx, client)
-				return len(access["app"]) > 0, err
-			}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-
-			// From the first costly read on, its broker takes no request on any connection.
-			var reads atomic.Int32
-			var hung atomic.Pointer[string]
-			faults := raw.InterceptBrokers(address, func(broker string, key kmsg.Key, frame []byte) error {
-				if c.isCostly(key, frame) && reads.Add(1) == 1 {
-					hung.Store(&broker)
-				}
-				if at := hung.Load(); at != nil && *at == broker {
-					<-ctx.Done()
-					return io.EOF
-				}
-				return nil
-			})
-
-			client, err := kgo.NewClient(kgo.SeedBrokers("first:1", "second:1"), faults)
-			check(t, err)
-			t.Cleanup(client.Close)
-
-			if found, err := c.findsApp(ctx, client); err != nil || !found {
-				t.Errorf("app is found = %t with error %v, want it found", found, err)
-			}
-			if got := reads.Load(); got != 2 {
-				t.Errorf("costly reads = %d, want 2", got)
-			}
-		})
-	}
-}
-
 func readsAllUsers(key kmsg.Key, frame []byte) bool {
 	return key == kmsg.DescribeUserSCRAMCredentials && !bytes.Contains(frame, []byte(probeUser))
 }

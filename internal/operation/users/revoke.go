@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/cluster/revocation"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
@@ -125,7 +126,7 @@ func surveyBrokers(ctx context.Context, client *kgo.Client, name string) (*Revoc
 func (r *Revocation) Tokens(ctx context.Context, client *kgo.Client) (ids []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	tokens, err := operation.Hedge(ctx, func(ctx context.Context) (kadm.DelegationTokens, error) {
+	tokens, err := clientconn.Ask(ctx, client, func(ctx context.Context) (kadm.DelegationTokens, error) {
 		return kadm.NewClient(client).DescribeDelegationTokens(ctx)
 	})
 

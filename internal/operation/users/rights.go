@@ -8,13 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/operation"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const principalPrefix = "User:"
@@ -101,14 +100,12 @@ func Grant(ctx context.Context, client *kgo.Client, user User, rights Rights) (G
 // Access returns the ACLs by the user that they name, with those for everyone under [acl.Wildcard].
 // The error is kerr.SecurityDisabled if the cluster has no authorizer.
 func Access(ctx context.Context, client *kgo.Client) (map[string][]acl.Binding, error) {
-	broker, _, err := operation.FindResponder(ctx, client, operation.NewBrokersRequest)
+	broker, _, err := clientconn.FindResponder(ctx, client, clientconn.NewBrokersRequest())
 	if err != nil {
 		return nil, err
 	}
 
-	bindings, err := operation.ReadOnce(ctx, broker, func(broker kmsg.Requestor) ([]acl.Binding, error) {
-		return acls.Find(ctx, broker, acls.All())
-	})
+	bindings, err := acls.Find(ctx, broker, acls.All())
 	byUser := map[string][]acl.Binding{}
 	for _, b := range bindings {
 		if name, ok := strings.CutPrefix(b.Entry.Principal, principalPrefix); ok {

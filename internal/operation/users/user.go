@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -97,13 +98,11 @@ func describeCredentials(ctx context.Context, client *kgo.Client, names []string
 		names = []string{probeUser}
 	}
 
-	broker, response, err := operation.FindResponder(ctx, client, func() kmsg.Request {
-		request := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
-		for _, name := range names {
-			request.Users = append(request.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
-		}
-		return request
-	})
+	request := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	for _, name := range names {
+		request.Users = append(request.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
+	}
+	broker, response, err := clientconn.FindResponder(ctx, client, request)
 	if err != nil {
 		return nil, err
 	}
@@ -113,9 +112,7 @@ func describeCredentials(ctx context.Context, client *kgo.Client, names []string
 	if !wantsAll || described.ErrorCode != 0 {
 		return described, nil
 	}
-	return operation.ReadOnce(ctx, broker, func(broker kmsg.Requestor) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
-		return kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, broker)
-	})
+	return kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, broker)
 }
 
 // Find returns a user, which must exist.

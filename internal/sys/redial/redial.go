@@ -151,3 +151,6 @@ func (c *conn) Close() error {
 	c.dialer.mu.Unlock()
 	return c.Conn.Close()
 }
+
+// NetConn returns the connection below, as that of tls.Conn does.
+func (c *conn) NetConn() net.Conn { return c.Conn }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/declare"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/operation/groups"
@@ -117,7 +118,7 @@ func runApply(c *cli.Call) error {
 		return err
 	}
 	defer target.kafka.Close()
-	options.Caller = declare.Caller{User: cli.UserOf(target.properties), Mechanism: cli.Mechanism(target.properties)}
+	options.Caller = declare.Caller{User: clientconn.UserOf(target.properties), Mechanism: clientconn.Mechanism(target.properties)}
 	options.Done = func(step declare.Step) {
 		result.Steps = append(result.Steps, step)
 		c.Printf("%s\n", step)

@@ -10,11 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/config"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/declare"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/operation"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -62,7 +61,7 @@ func (t *applyTarget) withoutLogin() map[string]string {
 // mayOffer is false if the listener is known to lack a mechanism. A broker would log and count
 // an attempt with that mechanism as a failed login.
 func (t *applyTarget) mayOffer(ctx context.Context, mechanism string) bool {
-	switch cli.Mechanism(t.properties) {
+	switch clientconn.Mechanism(t.properties) {
 	case "":
 		return false
 	case mechanism:
@@ -85,18 +84,14 @@ func (t *applyTarget) listMechanisms(ctx context.Context) ([]string, error) {
 	for _, broker := range cluster.Brokers {
 		live = append(live, net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
 	}
-	options, err := cli.ClientOptions(strings.Join(live, ","), t.withoutLogin(), config.JVMOptionsFromEnv())
-	if err != nil {
-		return nil, err
-	}
-	k, err := kgo.NewClient(options...)
+	k, err := t.call.Open(strings.Join(live, ","), t.withoutLogin())
 	if err != nil {
 		return nil, err
 	}
 	defer k.Close()
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	request := kmsg.SASLHandshakeRequest{Mechanism: cli.Mechanism(t.properties)}
+	request := kmsg.SASLHandshakeRequest{Mechanism: clientconn.Mechanism(t.properties)}
 	response, err := request.RequestWith(ctx, k.SeedBrokers()[0])
 	if err != nil {
 		return nil, err

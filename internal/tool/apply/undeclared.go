@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
@@ -18,7 +19,7 @@ import (
 // Whoever has removed a user from a file would otherwise take "No changes" for the end of its access.
 func (t *applyTarget) noteUndeclared(ctx context.Context, declared *spec.Spec) (notes []string) {
 	// covered has the users that need no further note.
-	covered := map[string]bool{cli.UserOf(t.properties): true}
+	covered := map[string]bool{clientconn.UserOf(t.properties): true}
 	for _, user := range slices.Concat(declared.Users, declared.FormerUsers) {
 		covered[user.Name] = true
 	}

@@ -7,21 +7,22 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/clientconn"
+	"barnabas/internal/operation/registries"
 	auth "barnabas/internal/security"
 )
 
 // connectionProperties are the names that a misspelled one is compared with in
 // every command.
-var connectionProperties = []string{
+var connectionProperties = append([]string{
 	"bootstrap.servers", "client.id", "security.protocol", "sasl.mechanism", "sasl.jaas.config", "sasl.kerberos.service.name",
 	"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.keystore.key", "ssl.keystore.certificate.chain",
 	"ssl.key.password", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type", "ssl.truststore.certificates",
 	"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites",
-	requestTimeoutKey, setupTimeoutKey, maxSetupTimeoutKey,
-}
+}, clientconn.TimeoutProperties...)
 
 func isRegistryProperty(name string) bool {
-	return strings.HasPrefix(name, registryPrefix) || strings.HasPrefix(name, "basic.auth.") || strings.HasPrefix(name, "bearer.auth.")
+	return strings.HasPrefix(name, registries.Prefix) || strings.HasPrefix(name, "basic.auth.") || strings.HasPrefix(name, "bearer.auth.")
 }
 
 // WarnMisspelled warns of names that resemble a connection property. It accepts

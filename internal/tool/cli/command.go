@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config"
 	"barnabas/internal/tool/howto"
 )
@@ -88,7 +89,7 @@ type Call struct {
 	cautions       []string // the warnings that the next question is about
 	printedJSON    bool
 	reach          reach
-	watchdog       *watchdog // nil outside WithoutSilentBrokers
+	watch          *clientconn.Watch // nil under the name of Kafka's script, whose timeouts stay
 }
 
 // ErrReported is returned by a command that has already printed its error.
@@ -209,7 +210,7 @@ func (c *Call) run() error {
 	if !c.Script && c.Command.lacksAction(c.Args) {
 		return c.Command.missingAction(c.Args)
 	}
-	return c.Command.Run(c)
+	return c.runWatched()
 }
 
 // report prints the error of a command, and returns what Execute returns.
@@ -243,5 +244,6 @@ func (c *Call) report(err error) error {
 		fmt.Fprintln(c.Err, c.NameCluster(ErrorText(err)))
 		c.Hint(err)
 	}
+	c.warnOfLostChange()
 	return ErrReported
 }

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation"
+	"barnabas/internal/sys/escape"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -149,7 +150,7 @@ func (c *Command) LookUp(ctx context.Context, before []string, find func(context
 	}
 	defer k.Close()
 	// A shell reads one completion from each line, and prints it as it is.
-	return slices.DeleteFunc(find(ctx, k), func(name string) bool { return escapeControls(name, "") != name })
+	return slices.DeleteFunc(find(ctx, k), func(name string) bool { return escape.Controls(name, "") != name })
 }
 
 // ClusterNames returns the cluster's topics or groups, or nil after an error.

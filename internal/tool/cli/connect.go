@@ -3,16 +3,14 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"regexp"
-	"slices"
-	"strconv"
+	"maps"
 	"strings"
 	"time"
 
-	"barnabas/client"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config"
 	"barnabas/internal/java/properties"
+	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,14 +19,8 @@ import (
 // RequestTimeout is how long a command waits for a broker before it gives up.
 const RequestTimeout = 15 * time.Second
 
-// ReadProperties reads a client's configuration: values are trimmed and references
-// to config providers resolved. "" is an empty file.
-func ReadProperties(file string) (map[string]string, error) {
-	if file == "" {
-		return map[string]string{}, nil
-	}
-	return properties.Load(file)
-}
+// ReadProperties reads a client's configuration. "" is an empty file.
+func ReadProperties(file string) (map[string]string, error) { return clientconn.ReadProperties(file) }
 
 // ReadLiteralProperties reads a file whose values count as written, such as
 // separators. "" is an empty file.
@@ -52,30 +44,52 @@ func ApplyPairs(props map[string]string, list []string) (bad string) {
 	return bad
 }
 
-// ClientOptions are those of kgo for a list of brokers and Java's properties. jvm
-// supplies the JAAS file and the default key stores.
-func ClientOptions(servers string, props map[string]string, jvm config.JVMOptions) ([]kgo.Opt, error) {
-	seeds := client.BootstrapAddresses(servers)
-	if len(seeds) == 0 {
-		return nil, Terse("The list of brokers is empty. Name one, such as %s.", DefaultServer)
+// ClientConfig returns how this call's clients reach a list of brokers with Java's properties.
+func (c *Call) ClientConfig(servers string, props map[string]string) clientconn.Config {
+	return clientconn.Config{
+		Servers: servers, Properties: props, JVM: config.JVMOptionsFromEnv(),
+		Dial: dialerOf(c.Context), Watch: c.watch, OnLost: c.reach.noteLost,
 	}
-	opts := []kgo.Opt{
-		kgo.SeedBrokers(seeds...), kgo.ClientID("adminclient-" + strconv.Itoa(rand.IntN(100000))), kgo.DisableClientMetrics(),
-		kgo.MetadataMinAge(50 * time.Millisecond),
-		kgo.RetryBackoffFn(func(n int) time.Duration { return min(time.Duration(n)*50*time.Millisecond, time.Second) }), kgo.RequestRetries(8),
+}
+
+// inOurWords turns an error in a client's configuration into a usage error. It returns any other as it is.
+func inOurWords(err error) error {
+	if errors.Is(err, clientconn.ErrNoServers) {
+		return Terse("The list of brokers is empty. Name one, such as %s.", DefaultServer)
 	}
-	if id := props["client.id"]; id != "" {
-		opts = append(opts, kgo.ClientID(id))
+	if bad, ok := errors.AsType[*clientconn.TimeoutPropertyError](err); ok {
+		return Terse("The client property %s takes a number of milliseconds, not %q.", bad.Name, bad.Value)
 	}
-	limits, err := readTimeouts(props)
+	return err
+}
+
+// NewConnector is clientconn.New with the errors in the commands' words.
+func NewConnector(c clientconn.Config) (*clientconn.Connector, error) {
+	connector, err := clientconn.New(c)
+	return connector, inOurWords(err)
+}
+
+// Open returns a client for a lookup beside the command's work. Unlike Connect, it prints no warning and sends nothing.
+func (c *Call) Open(servers string, props map[string]string, more ...kgo.Opt) (*kgo.Client, error) {
+	connector, err := NewConnector(c.ClientConfig(servers, props))
 	if err != nil {
 		return nil, err
 	}
-	secure, err := security(props, jvm)
+	k, err := connector.Open(more...)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)
 	}
-	return slices.Concat(opts, limits.options(), secure), nil
+	return k, nil
+}
+
+// TakeSecurity returns the transport for a producer, whose properties it takes out of props: they are
+// resolved already, and must not be read twice. The producer's own timeouts decide on a silent broker,
+// since closing its connections would repeat the records of one that is not idempotent.
+func (c *Call) TakeSecurity(props map[string]string) (clientconn.Transport, error) {
+	c.WarnMisspelled(props)
+	transport, err := clientconn.NewTransport(clientconn.Config{Properties: props, JVM: config.JVMOptionsFromEnv()})
+	maps.DeleteFunc(props, func(name, _ string) bool { return security.IsClientProperty(name) })
+	return transport, inOurWords(err)
 }
 
 // kafka connects to the brokers of --bootstrap-server with --command-config.
@@ -90,26 +104,11 @@ func (c *Call) kafka() (*kgo.Client, error) {
 // Connect returns a client for a list of brokers and Java's client properties.
 func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt) (*kgo.Client, error) {
 	c.WarnMisspelled(props)
-	servers = c.Servers(servers, props)
-	opts, err := ClientOptions(servers, props, config.JVMOptionsFromEnv())
+	k, err := c.Open(c.Servers(servers, props), props, append([]kgo.Opt{kgo.WithHooks(&c.reach)}, more...)...)
 	if err != nil {
 		return nil, err
 	}
-	opts = append(opts, dialerOptions(c.Context)...)
-	if c.watchdog != nil {
-		watching, err := c.watchdog.options(slices.Clone(opts))
-		if err != nil {
-			return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)
-		}
-		opts = append(opts, watching...)
-	}
-
-	opts = append(opts, kgo.WithHooks(&c.reach))
-	k, err := kgo.NewClient(append(opts, more...)...)
-	if err != nil {
-		return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)
-	}
-	if err := dropDownSeeds(c.Context, k, client.BootstrapAddresses(servers)); err != nil {
+	if err := clientconn.DropDownSeeds(c.Context, k); err != nil {
 		k.Close()
 		return nil, err
 	}
@@ -132,11 +131,10 @@ func PartialFailure(err error) bool {
 	return errors.As(err, &shards) && !shards.AllFailed
 }
 
-var serverPattern = regexp.MustCompile(`^\[?[0-9a-zA-Z\-%._:]+\]?:[0-9]+$`)
-
-// ValidServers reports whether each entry of a list has a host and a port
-// (ToolsUtils.validateBootstrapServer).
-func ValidServers(list string) bool {
-	seeds := client.BootstrapAddresses(list)
-	return len(seeds) > 0 && !slices.ContainsFunc(seeds, func(s string) bool { return !serverPattern.MatchString(s) })
+// NoRegistry is the error for a cluster in which registries.Find has found none. It ends with the
+// sentence that tells the command's way to name another registry.
+func NoRegistry(otherwise string) error {
+	return Errorf("No running broker serves a schema registry. To get one, stop a broker, and start it again as before with one more option:\n"+
+		"  barnabas start --override schema.registry.listen=127.0.0.1:8081\n"+
+		"That property may also go into its server.properties. %s", otherwise)
 }

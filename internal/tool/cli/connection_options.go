@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/protocol/problem"
 )
 
@@ -170,7 +171,7 @@ func (c *Call) foreignAddress(p *Profile, servers []string) string {
 			return list
 		}
 	}
-	own := strings.Split(p.Properties[registryPrefix+"url"], ",")
+	own := strings.Split(p.Properties[registries.Prefix+"url"], ",")
 	for _, option := range registryOptions {
 		for _, url := range c.Args.All(option) {
 			if !slices.Contains(own, url) {

@@ -5,62 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"time"
 
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/grouplist"
-	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-const seedTimeout = 2 * time.Second
-
-// dropDownSeeds takes from a new client the bootstrap servers that do not respond, unless none does.
-// kgo returns to its seeds every few requests, even to one that the cluster no longer lists. If that one
-// hangs, kgo waits up to 20 s each time. If it rejects connections, a request fails when it gets that seed
-// twice in a row, which happens to concurrent requests. A broker that returns is found in the metadata.
-func dropDownSeeds(ctx context.Context, k *kgo.Client, addresses []string) error {
-	seeds := k.SeedBrokers()
-	if len(seeds) < 2 {
-		return nil
-	}
-
-	timeout := seedTimeout
-	if deadline, ok := ctx.Deadline(); ok { // shell completion has little time in all
-		timeout = min(timeout, time.Until(deadline)/2)
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-
-	// Each probe writes only its own element, and the slice is read after all have ended, so it needs no lock.
-	responded := make([]bool, len(seeds))
-	var probes sync.WaitGroup
-	for i, seed := range seeds {
-		probes.Go(func() {
-			request := kmsg.NewPtrApiVersionsRequest()
-			request.ClientSoftwareName = wire.SoftwareName
-			request.ClientSoftwareVersion = "tool"
-			_, err := seed.Request(ctx, request)
-			responded[i] = err == nil
-		})
-	}
-	probes.Wait()
-
-	if !slices.Contains(responded, true) || !slices.Contains(responded, false) {
-		return nil
-	}
-	var kept []string
-	for i, address := range addresses {
-		if responded[i] {
-			kept = append(kept, address)
-		}
-	}
-	return k.UpdateSeedBrokers(kept...)
-}
 
 // DownBrokers returns those of the ids that the cluster does not list, to explain a request that has failed:
 // kgo says only "unknown broker". It returns none if the cluster does not respond, and for Kafka's scripts.

@@ -11,9 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"barnabas/internal/config"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
-	"barnabas/internal/protocol/grouplist"
 	"barnabas/internal/security/oauth"
 	"barnabas/internal/zk/jute"
 
@@ -77,51 +76,7 @@ func (c *Call) Fail(err error) error {
 }
 
 // ErrorText returns the user-facing text of an error.
-func ErrorText(err error) string {
-	var code *kerr.Error
-	var said *operation.BrokerError
-	var many config.Errors
-	var whole *ScriptError
-	switch {
-	case errors.As(err, &whole), errors.Is(err, oauth.ErrTokenRequest), errors.As(err, new(*grouplist.IncompleteError)):
-		return err.Error()
-	case errors.As(err, &said):
-		return said.Error()
-	case errors.As(err, &code):
-		return code.Description
-	case errors.As(err, &many) && len(many) > 0:
-		return many[0].Text
-	case isSilent(err):
-		return "Timed out waiting for a response: " + rootCause(err).Error()
-	case isUnreachable(err):
-		return "Cannot connect: " + rootCause(err).Error()
-	}
-	return err.Error()
-}
-
-func isUnreachable(err error) bool {
-	var op *net.OpError
-	var dns *net.DNSError
-	return errors.As(err, &op) || errors.As(err, &dns)
-}
-
-// isSilent reports whether a peer has accepted the connection, and then not responded in time.
-func isSilent(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return ok && (op.Op == "read" || op.Op == "write") && op.Timeout()
-}
-
-func rootCause(err error) error {
-	var op *net.OpError
-	if errors.As(err, &op) {
-		return op
-	}
-	var dns *net.DNSError
-	if errors.As(err, &dns) {
-		return dns
-	}
-	return err
-}
+func ErrorText(err error) string { return operation.ErrorText(err) }
 
 // isOtherServer reports whether the peer closed the connection on the first request,
 // as happens with another protocol or security protocol.
@@ -131,7 +86,7 @@ func isOtherServer(err error) bool {
 }
 
 func isConnectionError(err error) bool {
-	return isUnreachable(err) || isOtherServer(err) || errors.Is(err, context.DeadlineExceeded)
+	return clientconn.IsUnreachable(err) || isOtherServer(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // Retriable reports whether Java's consumer would retry after an error: a retriable
@@ -147,7 +102,7 @@ func Retriable(err error) bool {
 	case errors.As(err, &op) && op.Op == "remote error":
 		return false
 	}
-	return isUnreachable(err) || isOtherServer(err) || kgo.IsRetryableBrokerErr(err) || errors.As(err, &lost) ||
+	return clientconn.IsUnreachable(err) || isOtherServer(err) || kgo.IsRetryableBrokerErr(err) || errors.As(err, &lost) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
@@ -161,16 +116,18 @@ func (c *Call) Hint(err error) {
 	switch {
 	case errors.Is(err, oauth.ErrTokenRequest):
 		next = "The identity provider has issued no token. Check sasl.oauthbearer.token.endpoint.url, and the client's id, secret and scope."
-	case isUnreachable(err) && !brokers, errors.Is(err, jute.ErrConnectionLoss):
+	case errors.As(err, new(*clientconn.SilentError)):
+		next = "Such a broker is frozen, overloaded or cut off. A change that it was sent may still take effect. " + c.suggest("status") + " shows what the others know."
+	case clientconn.IsUnreachable(err) && !brokers, errors.Is(err, jute.ErrConnectionLoss):
 		next = "Is ZooKeeper running there? \"barnabas zookeeper\" or \"barnabas start\" starts one."
-	case (isUnreachable(err) || isOtherServer(err)) && c.reach.hint() != "":
+	case (clientconn.IsUnreachable(err) || isOtherServer(err)) && c.reach.hint() != "":
 		next = c.reach.hint()
 	case errors.Is(err, syscall.ECONNREFUSED):
 		next = "Nothing listens there. Start a broker with \"barnabas start\", or name another with --bootstrap-server."
-	case isSilent(err):
+	case clientconn.IsUnanswered(err):
 		next = "The broker accepted the connection, but is slow or frozen, or waits for ZooKeeper. A change may still take effect. " +
 			"request.timeout.ms in --command-config allows more time."
-	case isUnreachable(err):
+	case clientconn.IsUnreachable(err):
 		next = "Check the host and port of --bootstrap-server, and the broker's advertised.listeners: clients connect to that address after the first response."
 	case errors.Is(err, context.DeadlineExceeded):
 		next = "The request timed out. Is the broker at --bootstrap-server reachable, and does its security protocol match --command-config?"
@@ -229,30 +186,19 @@ func (c *Call) runbookFor(err error) string {
 	case errors.Is(err, oauth.ErrTokenRequest): // it says nothing about the cluster
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return "Check this machine's clock. If it is right, follow docs/recover/expired-certificate.md."
-	case c.Command.Name == "status" && isUnreachable(err):
+	case c.Command.Name == "status" && clientconn.IsUnreachable(err):
 		return "If no node of the cluster is left, follow docs/recover/lost-region.md."
 	}
 	return ""
 }
 
 // Errorf returns an error with the text of Kafka's script.
-func Errorf(format string, args ...any) error { return Wrapf(nil, format, args...) }
+func Errorf(format string, args ...any) error { return operation.Wrapf(nil, format, args...) }
 
 // Wrapf is Errorf with a cause, from which Hint is derived.
 func Wrapf(cause error, format string, args ...any) error {
-	return &ScriptError{fmt.Sprintf(format, args...), cause}
+	return operation.Wrapf(cause, format, args...)
 }
-
-type ScriptError struct {
-	Message string
-	cause   error
-}
-
-// Error returns the text of Kafka's script.
-func (s *ScriptError) Error() string { return s.Message }
-
-// Unwrap returns the cause, or nil.
-func (s *ScriptError) Unwrap() error { return s.cause }
 
 // ExitError exits with a status other than 1. The error has already been printed.
 type ExitError struct{ Code int }

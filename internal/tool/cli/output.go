@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
+
+	"barnabas/internal/sys/escape"
 )
 
 // PrintJSON writes one JSON document.
@@ -19,17 +20,8 @@ func (c *Call) PrintJSON(v any) error {
 		return err
 	}
 
-	_, err := c.Out.Write(EscapeJSON(document.Bytes()))
+	_, err := c.Out.Write(escape.JSON(document.Bytes()))
 	return err
-}
-
-// EscapeJSON escapes the control characters that package json leaves in strings, such as U+009B.
-// A parser gets the same values, and a terminal at the end of a pipe gets no command.
-func EscapeJSON(document []byte) []byte {
-	if !slices.ContainsFunc(document, func(b byte) bool { return b > '~' }) {
-		return document
-	}
-	return []byte(escapeControls(string(document), "\n"))
 }
 
 // Printf writes to standard output, unless that is JSON.

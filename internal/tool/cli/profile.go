@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"barnabas/client"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/java/properties"
 	"barnabas/internal/java/textfile"
 )
@@ -69,7 +70,7 @@ func LoadProfile(name string) (*Profile, error) {
 		return nil, Errorf("There is no profile %s. \"barnabas profile list\" shows those that are saved.", name)
 	case err != nil:
 		return nil, err
-	case !ValidServers(p.Servers()):
+	case !clientconn.ValidServers(p.Servers()):
 		return nil, Errorf("%s: bootstrap.servers must be a list of HOST:PORT.", p.File)
 	}
 	return p, nil

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"fmt"
 	"io"
-	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"barnabas/internal/sys/escape"
 )
 
 // terminal is a writer that escapes control characters other than newline and tab. Any client can
@@ -15,7 +13,7 @@ type terminal struct{ raw io.Writer }
 
 // Write implements io.Writer.
 func (t terminal) Write(p []byte) (int, error) {
-	if _, err := io.WriteString(t.raw, escapeControls(string(p), "\n\t")); err != nil {
+	if _, err := io.WriteString(t.raw, escape.Controls(string(p), "\n\t")); err != nil {
 		return 0, err
 	}
 	return len(p), nil
@@ -50,23 +48,5 @@ func (c *Call) Escape(name string) string {
 	if c.Script || !c.Scrolls {
 		return name
 	}
-	return escapeControls(name, "")
-}
-
-func escapeControls(text, except string) string {
-	var escaped strings.Builder
-	for len(text) > 0 {
-		r, size := utf8.DecodeRuneInString(text)
-		isControl := unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
-		switch {
-		case !isControl || strings.ContainsRune(except, r):
-			escaped.WriteString(text[:size]) // not r: a buffered writer may split a character
-		case r < ' ':
-			fmt.Fprintf(&escaped, `\x%02x`, r)
-		default:
-			fmt.Fprintf(&escaped, `\u%04x`, r) // these occur within JSON strings, which must stay valid
-		}
-		text = text[size:]
-	}
-	return escaped.String()
+	return escape.Controls(name, "")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/security"
 	"barnabas/internal/security/zkauth"
 	"barnabas/internal/zk/zookeeper"
 )
@@ -23,7 +24,7 @@ func ZooKeeperOptions(connect, file string) (zookeeper.Options, error) {
 // ACLs, unless zookeeper.set.acl is false.
 func ZooKeeperOptionsFrom(connect string, props map[string]string) (zookeeper.Options, error) {
 	o := zookeeper.Options{Connect: connect}
-	secure, err := securityClient(props).ZooKeeperTLS()
+	secure, err := security.Client{Properties: security.FromMap(props), JVM: config.JVMOptionsFromEnv()}.ZooKeeperTLS()
 	if err != nil {
 		return o, err
 	}

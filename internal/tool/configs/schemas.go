@@ -3,6 +3,7 @@ package configs
 import (
 	"context"
 
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
@@ -53,9 +54,9 @@ func (w *SchemaWarner) findRegistry(ctx context.Context) (*schema.Registry, erro
 	if err != nil {
 		return nil, err
 	}
-	if props, err = cli.FindRegistry(ctx, w.Client, props); err != nil {
+	if props, err = registries.Find(ctx, w.Client, props); err != nil {
 		return nil, err
 	}
-	w.registry, err = cli.NewRegistry(props)
+	w.registry, err = registries.New(props)
 	return w.registry, err
 }

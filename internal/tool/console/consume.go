@@ -10,12 +10,14 @@ import (
 	"syscall"
 	"time"
 
+	"barnabas/internal/clientconn"
+	"barnabas/internal/operation/coordinatorlog"
 	"barnabas/internal/operation/records"
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/operation/timespec"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -231,11 +233,11 @@ func runConsume(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	options := slices.Concat(records.ClientOptions(), cli.ConsumerTimeouts(connection))
+	options := slices.Concat(records.ClientOptions(), clientconn.ConsumerTimeouts(connection))
 	options = append(options, kgo.ClientID(cmp.Or(connection["client.id"], consumeClientID)))
 	inGroup := newMembership(group)
 	if commits {
-		options = slices.Concat(options, inGroup.options(query.Topic, connection, out.job != nil), member)
+		options = slices.Concat(options, inGroup.options(query.Topic, out.job != nil), member)
 	}
 	k, err := c.Connect(a.Text("bootstrap-server"), connection, options...)
 	if err != nil {
@@ -332,11 +334,11 @@ func topicDecoder(c *cli.Call, k *kgo.Client, props, connection map[string]strin
 	d := &records.Decoder{FindRegistry: func() (*schema.Registry, error) {
 		all := maps.Clone(connection)
 		maps.Copy(all, props)
-		all, err := cli.FindRegistry(c.Context, k, all)
+		all, err := registries.Find(c.Context, k, all)
 		if err != nil {
 			return nil, err
 		}
-		return cli.NewRegistry(all)
+		return registries.New(all)
 	}}
 	if !c.Args.Has("raw") {
 		d.Rewrite = coordinatorlog.Rewrite

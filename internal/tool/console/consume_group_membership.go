@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/clientconn"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -35,7 +35,7 @@ func newMembership(group string) *membership {
 }
 
 // options name no topic, so that the client joins only once the topic and the group have been checked.
-func (s *membership) options(topic string, props map[string]string, runsJobs bool) []kgo.Opt {
+func (s *membership) options(topic string, runsJobs bool) []kgo.Opt {
 	report := func(assigns bool) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 			s.await(&rebalance{assigns, partitions[topic], make(chan struct{})})
@@ -43,7 +43,7 @@ func (s *membership) options(topic string, props map[string]string, runsJobs boo
 	}
 	fetchNothing := func(context.Context, assignment) (assignment, error) { return assignment{}, nil }
 
-	options := cli.MemberRetries(props)
+	options := []kgo.Opt{clientconn.MemberRetries()}
 	if runsJobs {
 		options = append(options, kgo.RebalanceTimeout(rebalancePatience))
 	}

@@ -12,8 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/clientconn"
+	"barnabas/internal/operation/coordinatorlog"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -317,7 +318,7 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 		if err != nil {
 			return nil, err
 		}
-		opts = slices.Concat(opts, cli.MemberRetries(o.props), member)
+		opts = slices.Concat(opts, []kgo.Opt{clientconn.MemberRetries()}, member)
 		if o.props["enable.auto.commit"] == "false" {
 			return append(opts, kgo.DisableAutoCommit()), nil
 		}

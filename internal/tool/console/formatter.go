@@ -6,8 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/operation/coordinatorlog"
+	"barnabas/internal/operation/records"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -78,10 +79,10 @@ type noFormat struct{}
 func (noFormat) write(*bufio.Writer, *kgo.Record) error { return nil }
 
 // jsonFormat writes a record as one line of JSON.
-type jsonFormat cli.RecordJSON
+type jsonFormat records.JSONForm
 
 func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
-	line, err := cli.RecordJSON(f).Line(r)
+	line, err := records.JSONForm(f).Line(r)
 	if err != nil {
 		return err
 	}

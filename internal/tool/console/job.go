@@ -170,7 +170,7 @@ func (e *jobEnvironment) describe(r records.Record, key []byte, isTombstone bool
 			return err
 		}
 	}
-	headers, err := cli.HeadersJSON(r.Headers)
+	headers, err := records.HeadersJSON(r.Headers)
 	if err != nil {
 		return err
 	}

@@ -8,12 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/config"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // The properties of the line reader and of the formatter, beside those for schemas.
@@ -63,12 +61,8 @@ const lookupTimeout = 5 * time.Second
 
 // lookUpTopic reports whether the cluster says that a topic does not exist, and then returns those
 // that do. Its client, unlike a consumer's or producer's, neither creates a topic nor joins a group.
-func lookUpTopic(ctx context.Context, servers string, props map[string]string, topic string) (missing bool, known []string, err error) {
-	opts, err := cli.ClientOptions(servers, props, config.JVMOptionsFromEnv())
-	if err != nil {
-		return false, nil, err
-	}
-	k, err := kgo.NewClient(opts...)
+func lookUpTopic(ctx context.Context, c *cli.Call, servers string, props map[string]string, topic string) (missing bool, known []string, err error) {
+	k, err := c.Open(servers, props)
 	if err != nil {
 		return false, nil, err
 	}
@@ -90,7 +84,7 @@ func isTopicMissing(c *cli.Call, servers string, props map[string]string) (missi
 	}
 	ctx, cancel := context.WithTimeout(c.Context, lookupTimeout)
 	defer cancel()
-	missing, known, _ = lookUpTopic(ctx, servers, props, c.Args.Text("topic"))
+	missing, known, _ = lookUpTopic(ctx, c, servers, props, c.Args.Text("topic"))
 	return missing, known
 }
 

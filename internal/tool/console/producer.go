@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config/delivery"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
@@ -93,7 +94,7 @@ func runConsoleProducer(c *cli.Call) error {
 	if servers == "" {
 		return noServers(a)
 	}
-	if !cli.ValidServers(servers) {
+	if !clientconn.ValidServers(servers) {
 		return cli.Terse("Each broker's address needs a host and a port, as in %s, but the list is %q.", cli.DefaultServer, servers)
 	}
 	props, err := producerProperties(c, servers)

@@ -406,7 +406,7 @@ func runProducerPerf(c *cli.Call) error {
 	if r.transaction > 0 {
 		r.props["transactional.id"] = r.id
 	}
-	p, err := newProducer(c, client.ClientID("perf-producer-client"), client.Queue(1<<20, 32<<20), client.ProducerProperties(r.props), client.Native(secure...))
+	p, err := newProducer(c, client.ClientID("perf-producer-client"), client.Queue(1<<20, 32<<20), client.ProducerProperties(r.props), client.Native(secure.Options...))
 	if err != nil {
 		return err
 	}

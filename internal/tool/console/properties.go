@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -136,7 +137,7 @@ func consumerOptions(c *cli.Call, props map[string]string, own ...string) (opts 
 	if props["isolation.level"] == "read_committed" {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	opts = append(opts, cli.ConsumerTimeouts(props)...)
+	opts = append(opts, clientconn.ConsumerTimeouts(props)...)
 	return append(opts, kgo.Rack(props["client.rack"])), nil
 }
 

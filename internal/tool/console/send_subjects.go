@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/operation/registries"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -29,12 +29,12 @@ type subjects struct {
 
 func lookUpSubjects(ctx context.Context, k *kgo.Client, props map[string]string, topic string) subjects {
 	found, err := reachRegistry(ctx, k, props)
-	if errors.Is(err, cli.ErrRegistryUnreachable) {
+	if errors.Is(err, registries.ErrUnreachable) {
 		return subjects{unreachable: err}
 	} else if err != nil { // a broker is down, and no other has a registry
 		return subjects{}
 	}
-	registry, err := cli.NewRegistry(found)
+	registry, err := registries.New(found)
 	if err != nil || registry == nil {
 		return subjects{failure: err}
 	}
@@ -79,9 +79,9 @@ func reachRegistry(ctx context.Context, k *kgo.Client, props map[string]string) 
 
 	brief, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
-	found, err := cli.FindRegistryVia(brief, k, maps.Clone(props), dial)
+	found, err := registries.FindVia(brief, k, maps.Clone(props), dial)
 	if err != nil && brief.Err() != nil && connected.Load() {
-		return cli.FindRegistry(ctx, k, maps.Clone(props))
+		return registries.Find(ctx, k, maps.Clone(props))
 	}
 	return found, err
 }

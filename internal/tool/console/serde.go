@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/config"
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
 
@@ -72,11 +72,7 @@ func findRegistry(c *cli.Call, props, client map[string]string) (*schema.Registr
 	if servers == "" {
 		return nil, cli.Terse("Without --bootstrap-server, schemas need %s", schema.URLProperty)
 	}
-	opts, err := cli.ClientOptions(c.Servers(servers, client), client, config.JVMOptionsFromEnv())
-	if err != nil {
-		return nil, err
-	}
-	k, err := kgo.NewClient(opts...)
+	k, err := c.Open(c.Servers(servers, client), client)
 	if err != nil {
 		return nil, err
 	}
@@ -84,13 +80,13 @@ func findRegistry(c *cli.Call, props, client map[string]string) (*schema.Registr
 	all := map[string]string{}
 	maps.Copy(all, client)
 	maps.Copy(all, props)
-	if all, err = cli.FindRegistry(c.Context, k, all); err != nil {
+	if all, err = registries.Find(c.Context, k, all); err != nil {
 		return nil, err
 	}
 	if all[schema.URLProperty] == "" {
 		return nil, cli.NoRegistry("For another registry, give --property " + schema.URLProperty + "=URL.")
 	}
-	return cli.NewRegistry(all)
+	return registries.New(all)
 }
 
 // newDecoder reads the properties of one side, key or value.

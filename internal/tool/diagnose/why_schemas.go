@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config"
-	"barnabas/internal/operation"
 	"barnabas/internal/operation/clients"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/security/acl"
@@ -73,9 +73,8 @@ func validatesSchemas(ctx context.Context, k *kgo.Client, topic string) (bool, e
 	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
 	defer cancel()
 
-	broker, response, err := operation.FindResponder(ctx, k, func() kmsg.Request {
-		return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
-	})
+	request := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
+	broker, response, err := clientconn.FindResponder(ctx, k, request)
 	if err != nil {
 		return false, err
 	}

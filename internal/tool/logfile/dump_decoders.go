@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/coordinatorlog"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/coordinatorlog"
 )
 
 // decoder makes texts of a record's key and value; null where there is none.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/operation/coordinatorlog"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

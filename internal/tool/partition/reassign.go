@@ -175,10 +175,10 @@ func runReassign(c *cli.Call) error {
 }
 
 // bareError is printed without the "Error: " prefix (TerseException).
-type bareError struct{ cli.ScriptError }
+type bareError struct{ operation.WordedError }
 
 func bare(format string, args ...any) error {
-	return &bareError{cli.ScriptError{Message: fmt.Sprintf(format, args...)}}
+	return &bareError{operation.WordedError{Message: fmt.Sprintf(format, args...)}}
 }
 
 // byName chooses between two wordings of an error. Kafka's script prints its errors on standard

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
@@ -72,7 +73,7 @@ func runReplicaVerification(c *cli.Call) (err error) {
 	if err := cmp.Or(a.Require("broker-list"), a.Exclude("topics-include", "topic-white-list")); err != nil {
 		return err
 	}
-	if !cli.ValidServers(a.Text("broker-list")) {
+	if !clientconn.ValidServers(a.Text("broker-list")) {
 		return cli.Terse("--broker-list takes addresses, as in kafka1:9092,kafka2:9092.")
 	}
 

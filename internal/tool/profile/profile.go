@@ -9,7 +9,7 @@ import (
 	"os"
 	"text/tabwriter"
 
-	"barnabas/internal/config"
+	"barnabas/internal/clientconn"
 	"barnabas/internal/tool/cli"
 )
 
@@ -116,12 +116,12 @@ func saveProfile(c *cli.Call, name string) error {
 		return err
 	}
 	servers := cmp.Or(c.Args.Text("bootstrap-server"), resolved["bootstrap.servers"])
-	if !cli.ValidServers(servers) {
+	if !clientconn.ValidServers(servers) {
 		return cli.Usage("A profile needs HOST:PORT in --bootstrap-server, or in bootstrap.servers of --command-config.")
 	}
 
 	c.WarnMisspelled(resolved)
-	if _, err := cli.ClientOptions(servers, resolved, config.JVMOptionsFromEnv()); err != nil {
+	if _, err := cli.NewConnector(c.ClientConfig(servers, resolved)); err != nil {
 		return err
 	}
 
@@ -219,7 +219,7 @@ func listProfiles(c *cli.Call) error {
 			fmt.Fprintln(c.Err, "Warning:", cli.ErrorText(err))
 			continue
 		}
-		rows = append(rows, profileRow{name, name == current, p.Servers(), cli.UserOf(p.Properties), p.File})
+		rows = append(rows, profileRow{name, name == current, p.Servers(), clientconn.UserOf(p.Properties), p.File})
 	}
 
 	if c.JSON {

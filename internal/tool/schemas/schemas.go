@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
@@ -203,7 +204,7 @@ func (s *schemasCall) connect() error {
 			return err
 		}
 		defer k.Close()
-		if props, err = cli.FindRegistry(s.Context, k, props); err != nil {
+		if props, err = registries.Find(s.Context, k, props); err != nil {
 			return err
 		}
 		if s.Args.Has("delete") {
@@ -212,7 +213,7 @@ func (s *schemasCall) connect() error {
 			}
 		}
 	}
-	registry, err := cli.NewRegistry(props)
+	registry, err := registries.New(props)
 	if err != nil {
 		return err
 	}

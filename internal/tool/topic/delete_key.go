@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/backup/backupreq"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/records"
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/schema"
@@ -122,11 +123,11 @@ func (d *keyDeletion) find(key []byte, props map[string]string) ([]records.KeyPl
 	}}
 	if !d.Args.Has("key-format") {
 		search.Decoder = &records.Decoder{FindRegistry: func() (*schema.Registry, error) {
-			found, err := cli.FindRegistry(d.Context, d.client, props)
+			found, err := registries.Find(d.Context, d.client, props)
 			if err != nil {
 				return nil, err
 			}
-			return cli.NewRegistry(found)
+			return registries.New(found)
 		}}
 		records.FailOnRegistryOutage(d.Context, d.client, search.Decoder)
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/tool/cli"
@@ -62,7 +63,7 @@ func runGetOffsets(c *cli.Call) error {
 		}
 		a.Set("bootstrap-server", a.All("broker-list")...)
 	}
-	if !cli.ValidServers(a.Text("bootstrap-server")) {
+	if !clientconn.ValidServers(a.Text("bootstrap-server")) {
 		return cli.Terse("Each address needs a host and a port, as in %s.", cli.DefaultServer)
 	}
 

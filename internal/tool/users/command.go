@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
 
@@ -138,7 +139,7 @@ func runUsers(c *cli.Call) error {
 		return err
 	}
 	defer u.kafka.Close()
-	u.caller = users.Caller{User: cli.UserOf(u.props), Mechanism: cli.Mechanism(u.props)}
+	u.caller = users.Caller{User: clientconn.UserOf(u.props), Mechanism: clientconn.Mechanism(u.props)}
 
 	switch action {
 	case "create":

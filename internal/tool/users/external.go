@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/tool/cli"
@@ -28,7 +29,7 @@ const (
 // externalServers returns the outside addresses of the brokers that respond, as bootstrap.servers.
 // It warns of each other broker, including one that is stopped and has replicas.
 func (u *usersCall) externalServers() (string, error) {
-	brokers, err := operation.Hedge(u.Context, func(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
+	brokers, err := clientconn.Ask(u.Context, u.kafka, func(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
 		return operation.AllBrokers(ctx, u.kafka)
 	})
 	if err != nil {

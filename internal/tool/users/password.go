@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
 )
@@ -114,7 +115,7 @@ func (u *usersCall) previewPassword(revocation *users.Revocation) error {
 func (u *usersCall) revoke(revocation *users.Revocation, settings *clientSettings) (err error) {
 	client := u.kafka
 	if u.caller.Is(u.name) { // the revocation closes this command's connections too
-		client, err = u.connect(cli.WithLogin(u.props, u.caller.Mechanism, u.name, settings.Password))
+		client, err = u.connect(clientconn.WithLogin(u.props, u.caller.Mechanism, u.name, settings.Password))
 		if err != nil {
 			return err
 		}
@@ -149,7 +150,7 @@ func (u *usersCall) followOwnPassword(password string) {
 		fmt.Fprintln(u.Err, "Warning: this command logged in with the old password. Put the new one into its client properties.")
 		return
 	}
-	p.Properties = cli.WithLogin(p.Properties, cli.Mechanism(u.props), u.name, password)
+	p.Properties = clientconn.WithLogin(p.Properties, clientconn.Mechanism(u.props), u.name, password)
 	for _, name := range []string{"basic.auth.user.info", "schema.registry.basic.auth.user.info"} {
 		if strings.HasPrefix(p.Properties[name], u.name+":") {
 			p.Properties[name] = u.name + ":" + password

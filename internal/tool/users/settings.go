@@ -15,9 +15,11 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
 	"barnabas/internal/java/textfile"
+	"barnabas/internal/operation/registries"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/schema"
 	"barnabas/internal/security"
@@ -77,7 +79,7 @@ func (u *usersCall) prepareSettings(mechanism string) (*clientSettings, error) {
 		return nil, err
 	}
 	s := &clientSettings{User: u.name, Password: password, Mechanism: mechanism, Certificates: map[string]string{}}
-	if cli.Mechanism(u.props) == "" {
+	if clientconn.Mechanism(u.props) == "" {
 		if u.Args.Has("out") {
 			return nil, cli.Errorf("--out needs a connection to the SASL listener that the user will connect to.")
 		}
@@ -152,7 +154,7 @@ func (u *usersCall) choosePassword() (string, error) {
 func (u *usersCall) lookUpRegistry() (map[string]string, error) {
 	props := maps.Clone(u.props)
 	delete(props, schema.URLProperty) // it may be another product's, with other users
-	return cli.FindRegistry(u.Context, u.kafka, props)
+	return registries.Find(u.Context, u.kafka, props)
 }
 
 // findRegistry returns the command's properties with the URL of the cluster's own registry, if it has one.
@@ -173,7 +175,7 @@ func (u *usersCall) findRegistry() map[string]string {
 func (s *clientSettings) addBrokers(servers string, admin map[string]string) error {
 	protocol := strings.ToUpper(admin["security.protocol"])
 	common := map[string]string{"bootstrap.servers": servers, "security.protocol": protocol}
-	s.Java = cli.WithLogin(common, s.Mechanism, s.User, s.Password)
+	s.Java = clientconn.WithLogin(common, s.Mechanism, s.User, s.Password)
 	maps.Copy(s.Java, javaTimeouts)
 	s.Librdkafka = common
 	s.Librdkafka["sasl.mechanism"] = s.Mechanism
@@ -341,7 +343,7 @@ func (s *clientSettings) hidePassword() {
 	if s.Java == nil {
 		return
 	}
-	s.Java = cli.WithLogin(s.Java, s.Mechanism, s.User, passwordPlaceholder)
+	s.Java = clientconn.WithLogin(s.Java, s.Mechanism, s.User, passwordPlaceholder)
 	s.Librdkafka["sasl.password"] = passwordPlaceholder
 	if s.Registry != nil {
 		s.Java["basic.auth.user.info"] = s.User + ":" + passwordPlaceholder
@@ -424,11 +426,7 @@ func (u *usersCall) awaitLogin(s *clientSettings) {
 }
 
 func logInEverywhere(ctx context.Context, servers string, props map[string]string) error {
-	options, err := cli.ClientOptions(servers, props, config.JVMOptions{})
-	if err != nil {
-		return err
-	}
-	k, err := kgo.NewClient(append(options, kgo.WithContext(ctx))...)
+	k, err := clientconn.Open(clientconn.Config{Servers: servers, Properties: props}, kgo.WithContext(ctx))
 	if err != nil {
 		return err
 	}

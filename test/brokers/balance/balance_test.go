@@ -12,8 +12,8 @@ import (
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/operation/inspect"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/tool/diagnose"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
@@ -39,10 +39,10 @@ func TestGrowDrainAndHealUnderLoad(t *testing.T) {
 	run.Kill() // the controller has the intent
 	crash := func(id int32) {
 		c.Node(int(id)).Kill()
-		untilStatus(c, "a broker down", func(s *diagnose.ClusterStatus) bool { return s.Controller != id && broker(s, id).State == "down" })
+		untilStatus(c, "a broker down", func(s *inspect.ClusterStatus) bool { return s.Controller != id && broker(s, id).State == "down" })
 		l.More(100)
 		c.Node(int(id)).Restart(t)
-		untilStatus(c, "moves and no unhealthy partition", func(s *diagnose.ClusterStatus) bool {
+		untilStatus(c, "moves and no unhealthy partition", func(s *inspect.ClusterStatus) bool {
 			return moving(s) && len(s.Unhealthy) == 0 && broker(s, id).State == "up" && s.Balancer != nil && s.Balancer.Intent != nil && s.Balancer.Progress.Moving > 0
 		})
 	}
@@ -53,14 +53,14 @@ func TestGrowDrainAndHealUnderLoad(t *testing.T) {
 		crash(4)
 	}
 	c.Succeeds("rebalance --execute --throttle 100000000", "Finished.")
-	untilStatus(c, "an even cluster", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "an even cluster", func(s *inspect.ClusterStatus) bool {
 		return settled(s) && s.Skew.Replicas == 0 && broker(s, 4).Replicas == 9
 	})
 	c.Succeeds("rebalance", "Nothing to move.")
 	untilThrottles(c, "", "bulk", "live")
 
 	c.Succeeds("decommission --broker 2 --execute", "It is safe to turn off.")
-	untilStatus(c, "broker 2 empty", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "broker 2 empty", func(s *inspect.ClusterStatus) bool {
 		return settled(s) && broker(s, 2).Replicas == 0 && broker(s, 2).State == "cordoned"
 	})
 	c.Succeeds("status", "The cluster is healthy")
@@ -69,7 +69,7 @@ func TestGrowDrainAndHealUnderLoad(t *testing.T) {
 	c.Run("configs --alter --entity-type brokers --entity-default --add-config balance.auto.enable=true,balance.auto.grace.ms=1000")
 	c.Node(3).Kill()
 	addBroker(c, 5)
-	untilStatus(c, "broker 3 replaced", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "broker 3 replaced", func(s *inspect.ClusterStatus) bool {
 		return settled(s) && broker(s, 3).Replicas == 0 && broker(s, 5).Replicas == 12
 	})
 	untilThrottles(c, "", "bulk", "live")
@@ -95,7 +95,7 @@ func TestRemovalsThatWouldLoseReplicasAreRejected(t *testing.T) {
 	c.Exits(1, "topics --alter --topic three --replication-factor 1", "min.insync.replicas=2")
 	c.Succeeds("topics --alter --topic three --replication-factor 2", "Finished.")
 	c.Node(3).Stop()
-	untilStatus(c, "an offline partition", func(s *diagnose.ClusterStatus) bool { return s.State == "unavailable" })
+	untilStatus(c, "an offline partition", func(s *inspect.ClusterStatus) bool { return s.State == "unavailable" })
 	c.Exits(3, "status", "single-0 is offline")
 	c.Exits(1, "rebalance --execute", "brokers [3] are down")
 	// A move that was planned before the partition went offline.
@@ -107,7 +107,7 @@ func TestRemovalsThatWouldLoseReplicasAreRejected(t *testing.T) {
 	c.Succeeds("topics --alter --topic shrink --replication-factor 2", "Finished.")
 	c.Exits(1, "decommission --broker 3 --execute", "single-0: it is offline")
 	c.Node(3).Restart(t)
-	s := untilStatus(c, "recovery", func(s *diagnose.ClusterStatus) bool { return s.State == "healthy" })
+	s := untilStatus(c, "recovery", func(s *inspect.ClusterStatus) bool { return s.State == "healthy" })
 	if replicas := load.Describe(t, load.NewAdmin(t, c.Seeds()), "single")[0].Replicas; broker(s, 3).State != "up" || s.Balancer.Intent != nil || !slices.Equal(replicas, []int32{3}) {
 		t.Errorf("something changed: %+v, replicas %v", s, replicas)
 	}
@@ -135,7 +135,7 @@ func TestCancelKeepsTheOperatorsThrottlesAndLiftsTheCordon(t *testing.T) {
 	if status := run.Wait(patience); status != 1 || !strings.Contains(run.Output(), "canceled") {
 		t.Errorf(`exit status = %d, want 1 with "canceled": %s`, status, run.Output())
 	}
-	untilStatus(c, "the old assignment", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "the old assignment", func(s *inspect.ClusterStatus) bool {
 		return settled(s) && broker(s, 2).State == "up" && broker(s, 2).Replicas == 2 && broker(s, 1).Replicas == 4
 	})
 	untilThrottles(c, theirs, "t")
@@ -157,7 +157,7 @@ func TestACordonedDirectoryGetsNoLogsAndIsEmptied(t *testing.T) {
 	const cordon = "configs --alter --entity-type brokers --entity-name 1 --add-config"
 	c.Exits(1, cordon+" cordoned.log.dirs=/nowhere", "does not have")
 	c.Run(cordon + " cordoned.log.dirs=" + old)
-	untilStatus(c, "the cordon", func(s *diagnose.ClusterStatus) bool { return broker(s, 1).Dirs[0].Cordoned })
+	untilStatus(c, "the cordon", func(s *inspect.ClusterStatus) bool { return broker(s, 1).Dirs[0].Cordoned })
 	fillTopic(c, "b", 2, []int32{1}, 0, nil)
 	if logsIn(old) != 1 || logsIn(other) != 3 {
 		t.Errorf("%d logs in the cordoned directory, %d in the other", logsIn(old), logsIn(other))
@@ -218,20 +218,20 @@ func TestCommandsUnderAKafkaController(t *testing.T) {
 	untilStatus(c, "moves", moving)
 	run.Kill()
 	c.Succeeds("rebalance --cancel", "Canceled.")
-	untilStatus(c, "the old assignment", func(s *diagnose.ClusterStatus) bool { return settled(s) && broker(s, 3).Replicas == 0 })
+	untilStatus(c, "the old assignment", func(s *inspect.ClusterStatus) bool { return settled(s) && broker(s, 3).Replicas == 0 })
 	untilThrottles(c, "", "t")
 
 	run = real.Start(t, "rebalance", c.Command("rebalance --execute --throttle 1 --disk-limit 100"))
 	untilStatus(c, "moves", moving)
 	run.Kill()
 	c.Succeeds("rebalance --execute --disk-limit 100", "Finished.")
-	untilStatus(c, "an even cluster", func(s *diagnose.ClusterStatus) bool { return settled(s) && s.Skew.Replicas == 0 && s.Skew.Leaders == 0 })
+	untilStatus(c, "an even cluster", func(s *inspect.ClusterStatus) bool { return settled(s) && s.Skew.Replicas == 0 && s.Skew.Leaders == 0 })
 	untilThrottles(c, "", "t")
 
 	c.Succeeds("decommission --broker 1 --execute --disk-limit 100", "It is safe to turn off.")
 	c.Succeeds("rebalance --disk-limit 100", "Nothing to move.")
 	c.Succeeds("topics --alter --topic t --replication-factor 1", "Finished.")
-	untilStatus(c, "one replica each", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "one replica each", func(s *inspect.ClusterStatus) bool {
 		return settled(s) && broker(s, 1).State == "cordoned" && broker(s, 2).Replicas == 3 && broker(s, 3).Replicas == 3
 	})
 	untilThrottles(c, "", "t")

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
@@ -75,7 +75,7 @@ func TestMovesEndBesideWritesAboveTheThrottle(t *testing.T) {
 			stop := writeSteadily(c)
 
 			target := move(c)
-			untilStatus(c, "the new replica in sync", func(s *diagnose.ClusterStatus) bool {
+			untilStatus(c, "the new replica in sync", func(s *inspect.ClusterStatus) bool {
 				return settled(s) && broker(s, int32(target)).Replicas == 1
 			})
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
@@ -32,7 +32,7 @@ func wantLogs(t *testing.T, dir string, want int) {
 
 func cordon(c *fixture.Cluster, id int32, firstDir string) {
 	c.Run(fmt.Sprintf("configs alter --broker %d --add-config cordoned.log.dirs=%s", id, firstDir))
-	untilStatus(c, "the cordon", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "the cordon", func(s *inspect.ClusterStatus) bool {
 		dirs := broker(s, id).Dirs
 		return len(dirs) > 0 && dirs[0].Cordoned
 	})

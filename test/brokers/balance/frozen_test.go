@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 )
 
 func TestCommandsGetPastAFrozenBootstrapServer(t *testing.T) {
@@ -16,7 +16,7 @@ func TestCommandsGetPastAFrozenBootstrapServer(t *testing.T) {
 	c.Node(2).Signal(syscall.SIGSTOP)
 	defer c.Node(2).Kill()
 	c.BootstrapFrom(c.Node(1))
-	untilStatus(c, "broker 2 down", func(s *diagnose.ClusterStatus) bool { return broker(s, 2).State == "down" })
+	untilStatus(c, "broker 2 down", func(s *inspect.ClusterStatus) bool { return broker(s, 2).State == "down" })
 	c.BootstrapFrom(c.Node(2), c.Node(1))
 	c.Exits(2, "status", "broker 2 is down")
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/mover"
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
@@ -39,7 +39,7 @@ func addBroker(c *fixture.Cluster, id int32, properties ...string) {
 	defaults := fixture.With("zookeeper.session.timeout.ms=4000",
 		"balance.disk.limit.percent=100", "replica.fetch.max.bytes=20000", "replica.fetch.backoff.ms=100", "replica.fetch.wait.max.ms=100")
 	c.Add(int(id), defaults, fixture.With(properties...))
-	untilStatus(c, fmt.Sprint("broker ", id), func(s *diagnose.ClusterStatus) bool { return broker(s, id).State == "up" })
+	untilStatus(c, fmt.Sprint("broker ", id), func(s *inspect.ClusterStatus) bool { return broker(s, id).State == "up" })
 }
 
 // stdoutOf ignores a command's exit status.
@@ -59,7 +59,7 @@ func plannedCopies(c *fixture.Cluster, line string) int {
 }
 
 // untilStatus waits for a status and returns it.
-func untilStatus(c *fixture.Cluster, what string, ok func(*diagnose.ClusterStatus) bool) (s *diagnose.ClusterStatus) {
+func untilStatus(c *fixture.Cluster, what string, ok func(*inspect.ClusterStatus) bool) (s *inspect.ClusterStatus) {
 	c.T().Helper()
 	k, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
@@ -75,22 +75,22 @@ func untilStatus(c *fixture.Cluster, what string, ok func(*diagnose.ClusterStatu
 	real.Until(c.T(), patience, what, func() bool {
 		ctx, cancel := context.WithTimeout(c.T().Context(), 20*time.Second)
 		defer cancel()
-		s, err = diagnose.DescribeStatus(ctx, k)
+		s, err = inspect.DescribeStatus(ctx, k)
 		return err == nil && ok(s)
 	})
 	reached = true
 	return s
 }
 
-func broker(s *diagnose.ClusterStatus, id int32) diagnose.BrokerStatus {
-	if i := slices.IndexFunc(s.Brokers, func(b diagnose.BrokerStatus) bool { return b.ID == id }); i >= 0 {
+func broker(s *inspect.ClusterStatus, id int32) inspect.BrokerStatus {
+	if i := slices.IndexFunc(s.Brokers, func(b inspect.BrokerStatus) bool { return b.ID == id }); i >= 0 {
 		return s.Brokers[i]
 	}
-	return diagnose.BrokerStatus{}
+	return inspect.BrokerStatus{}
 }
 
-func settled(s *diagnose.ClusterStatus) bool { return len(s.Moves)+len(s.Unhealthy) == 0 }
-func moving(s *diagnose.ClusterStatus) bool  { return len(s.Moves) > 0 }
+func settled(s *inspect.ClusterStatus) bool { return len(s.Moves)+len(s.Unhealthy) == 0 }
+func moving(s *inspect.ClusterStatus) bool  { return len(s.Moves) > 0 }
 
 // fillTopic creates a topic on brokers and writes bytes to each partition.
 func fillTopic(c *fixture.Cluster, name string, partitions int, brokers []int32, size int, configs map[string]*string) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
@@ -24,17 +24,17 @@ func TestOverlappingCommandsChangeOnlyWhatTheyName(t *testing.T) {
 	cordon(c, 3, first)
 
 	run := real.Start(t, "decommission", c.Command("decommission --broker 2,3 --execute --throttle 1"))
-	untilStatus(c, "two moves", func(s *diagnose.ClusterStatus) bool { return len(s.Moves) == 2 })
+	untilStatus(c, "two moves", func(s *inspect.ClusterStatus) bool { return len(s.Moves) == 2 })
 	run.Kill()
 	c.Succeeds("decommission --broker 33 --cancel", "Broker 33 was not being removed", "Brokers [2 3] are still being removed", "throttle stays at 1 ")
 	c.Succeeds("decommission --broker 3 --cancel", "The other moves continue", "Broker 3 keeps its earlier cordon of "+first+".")
-	untilStatus(c, "only the removal of broker 2", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "only the removal of broker 2", func(s *inspect.ClusterStatus) bool {
 		return len(s.Moves) == 1 && s.Moves[0].Topic == "on2" && broker(s, 2).State == "cordoned"
 	})
 
 	// Undoing a change of the replication factor does not wait for its copy.
 	run = real.Start(t, "raise", c.Command("topics alter --topic on3 --replication-factor 2"))
-	untilStatus(c, "the copy of on3", func(s *diagnose.ClusterStatus) bool { return len(s.Moves) == 2 })
+	untilStatus(c, "the copy of on3", func(s *inspect.ClusterStatus) bool { return len(s.Moves) == 2 })
 	run.Kill()
 	c.Succeeds("topics alter --topic on3 --replication-factor 1", "2 moves already in progress")
 
@@ -58,7 +58,7 @@ func TestTheAutomaticModeSpreadsAFailoverAndUndoesIt(t *testing.T) {
 	c := newCluster(t, 3, real.PatientPeers, "balance.auto.enable=true", "balance.auto.grace.ms=1000")
 	untilLeading := func(want ...int) {
 		t.Helper()
-		untilStatus(c, fmt.Sprint("leaders ", want), func(s *diagnose.ClusterStatus) bool {
+		untilStatus(c, fmt.Sprint("leaders ", want), func(s *inspect.ClusterStatus) bool {
 			return slices.Equal([]int{broker(s, 1).Leaders, broker(s, 2).Leaders, broker(s, 3).Leaders}, want)
 		})
 	}

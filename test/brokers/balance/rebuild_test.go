@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
@@ -47,7 +47,7 @@ func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *fixture.C
 	for p := range int32(4) { // a new segment finds out
 		k.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: p, Value: make([]byte, 25_000)}, nil)
 	}
-	untilStatus(c, "two offline replicas", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "two offline replicas", func(s *inspect.ClusterStatus) bool {
 		dirs := broker(s, 3).Dirs
 		return len(s.Unhealthy) == 2 && len(dirs) > 0 && dirs[0].Offline
 	})
@@ -64,7 +64,7 @@ func setAutomatic(c *fixture.Cluster, value string) {
 
 func untilInSyncWith(c *fixture.Cluster, id int32, replicas int) {
 	c.T().Helper()
-	untilStatus(c, "all replicas in sync", func(s *diagnose.ClusterStatus) bool { return settled(s) && broker(s, id).Replicas == replicas })
+	untilStatus(c, "all replicas in sync", func(s *inspect.ClusterStatus) bool { return settled(s) && broker(s, id).Replicas == replicas })
 }
 
 func TestTheReplicasOfAFailedDiskAreRebuilt(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/real"
 )
 
@@ -27,7 +27,7 @@ func TestRacksStayEvenWithMoreReplicasThanRacks(t *testing.T) {
 	c.Exits(2, "status", "uneven-0: replicas [1 2 5 3], 1 of them outside rack a")
 	c.Succeeds("rebalance --execute", "rack spread")
 	c.Succeeds("topics --create --topic new --partitions 10 --replication-factor 4", "Created")
-	untilStatus(c, "two replicas in each rack", func(s *diagnose.ClusterStatus) bool {
+	untilStatus(c, "two replicas in each rack", func(s *inspect.ClusterStatus) bool {
 		return s.State == "healthy" && broker(s, 3).Replicas == 17 && broker(s, 4).Replicas == 17 && s.Partitions == 17
 	})
 }
@@ -58,7 +58,7 @@ func TestMovesDoNotFillADisk(t *testing.T) {
 
 	c.Run("configs --alter --entity-type brokers --entity-default --add-config balance.auto.enable=true")
 	c.Node(2).Kill()
-	s := untilStatus(c, "the moves stop", func(s *diagnose.ClusterStatus) bool {
+	s := untilStatus(c, "the moves stop", func(s *inspect.ClusterStatus) bool {
 		return len(s.Moves) == 0 && strings.Contains(fmt.Sprint(s.Problems), "automatic moves stop at balance.disk.limit.percent=80") &&
 			broker(s, 1).Replicas == 2
 	})

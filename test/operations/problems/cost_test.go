@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
@@ -48,7 +48,7 @@ func TestTheRequestsOfStatusDoNotGrowWithThePartitions(t *testing.T) {
 		client := c.Client(kgo.WithHooks(&counter))
 		real.Until(t, patience, "a healthy cluster", func() bool {
 			counter.Store(0)
-			s, err := diagnose.DescribeStatus(c.Context(), client)
+			s, err := inspect.DescribeStatus(c.Context(), client)
 			return err == nil && s.State == "healthy" && s.Partitions == partitions
 		})
 		return counter.Load()

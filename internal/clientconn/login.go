@@ -1,4 +1,4 @@
-package cli
+package clientconn
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
-	auth "barnabas/internal/security"
+	"barnabas/internal/security"
 )
 
 // Mechanism returns the SASL mechanism with which client properties log in, or "" if they use no SASL.
@@ -25,7 +25,7 @@ func UserOf(props map[string]string) string {
 	if Mechanism(props) == "" {
 		return ""
 	}
-	user, _, _ := auth.Client{Properties: auth.FromMap(props), JVM: config.JVMOptionsFromEnv()}.Password()
+	user, _, _ := security.Client{Properties: security.FromMap(props), JVM: config.JVMOptionsFromEnv()}.Password()
 	return user
 }
 

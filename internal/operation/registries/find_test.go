@@ -1,4 +1,4 @@
-package cli
+package registries
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/schema"
 )
 
@@ -43,9 +44,9 @@ func TestATokenGoesWhereverAPasswordWould(t *testing.T) {
 		{"PLAINTEXT", []string{local}, false},
 	} {
 		token, _ := tokenLogin(t, c.protocol, "secret")
-		password := WithLogin(token, "PLAIN", "user", "secret")
-		AddRegistryLogin(token, c.urls)
-		AddRegistryLogin(password, c.urls)
+		password := clientconn.WithLogin(token, "PLAIN", "user", "secret")
+		AddLogin(token, c.urls)
+		AddLogin(password, c.urls)
 
 		sentToken, sentPassword := token[sendsToken] != "", password["basic.auth.user.info"] != ""
 		if sentToken != c.want || sentPassword != c.want {
@@ -62,7 +63,7 @@ func TestARegistryGetsTheCurrentTokenOfALoginThatWasPassedOn(t *testing.T) {
 	defer server.Close()
 
 	connect := func(props map[string]string) *schema.Registry {
-		registry, err := NewRegistry(props)
+		registry, err := New(props)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +79,7 @@ func TestARegistryGetsTheCurrentTokenOfALoginThatWasPassedOn(t *testing.T) {
 
 	props, file := tokenLogin(t, "SASL_SSL", "first")
 	props[schema.URLProperty] = server.URL
-	named, err := FindRegistry(t.Context(), nil, props)
+	named, err := Find(t.Context(), nil, props)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,10 +87,10 @@ func TestARegistryGetsTheCurrentTokenOfALoginThatWasPassedOn(t *testing.T) {
 
 	own := maps.Clone(props)
 	own["schema.registry.bearer.auth.token"] = "own"
-	AddRegistryLogin(own, []string{server.URL})
+	AddLogin(own, []string{server.URL})
 	expect("with a token for the registry", connect(own), "Bearer own")
 
-	AddRegistryLogin(props, []string{server.URL})
+	AddLogin(props, []string{server.URL})
 	registry := connect(props)
 	expect("at first", registry, "Bearer first")
 	if err := os.WriteFile(file, []byte("second"), 0o600); err != nil {

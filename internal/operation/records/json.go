@@ -1,14 +1,16 @@
-package cli
+package records
 
 import (
 	"encoding/json"
 	"unicode/utf8"
 
+	"barnabas/internal/sys/escape"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// RecordJSON is the form of a record as one line of JSON, in the commands' output and the web UI's downloads.
-type RecordJSON struct {
+// JSONForm is the form of a record as one line of JSON, in the commands' output and the web UI's downloads.
+type JSONForm struct {
 	Key, Value bool // whether it was decoded to JSON, which is nested and not quoted
 	// ExactHeaders writes headers like keys and values. console-consumer has always written them as text.
 	ExactHeaders bool
@@ -19,7 +21,7 @@ type RecordJSON struct {
 // Line returns r with a final newline. Bytes that are not valid UTF-8 go into keyBase64 or
 // valueBase64, because a JSON string cannot hold them. In headers that happens only with
 // ExactHeaders. A record without a timestamp gets no such field.
-func (f RecordJSON) Line(r *kgo.Record) ([]byte, error) {
+func (f JSONForm) Line(r *kgo.Record) ([]byte, error) {
 	doc := map[string]any{"topic": r.Topic, "partition": r.Partition, "offset": r.Offset}
 	if r.Attrs.TimestampType() >= 0 {
 		doc["timestamp"] = r.Timestamp.UnixMilli()
@@ -39,15 +41,15 @@ func (f RecordJSON) Line(r *kgo.Record) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(EscapeJSON(line), '\n'), nil
+	return append(escape.JSON(line), '\n'), nil
 }
 
 // HeadersJSON returns the list that a line has in its field headers, with ExactHeaders.
 func HeadersJSON(headers []kgo.RecordHeader) ([]byte, error) {
-	return json.Marshal(RecordJSON{ExactHeaders: true}.headers(headers))
+	return json.Marshal(JSONForm{ExactHeaders: true}.headers(headers))
 }
 
-func (f RecordJSON) headers(headers []kgo.RecordHeader) []map[string]any {
+func (f JSONForm) headers(headers []kgo.RecordHeader) []map[string]any {
 	list := []map[string]any{}
 	for _, h := range headers {
 		header := map[string]any{}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/tool/cli"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -99,7 +97,7 @@ func transactionJSON(b []byte) (string, error) {
 		o.raw("transactionPartitions", "null")
 	} else {
 		o.list("transactionPartitions", len(v.Topics), func(i int) string {
-			return fmt.Sprintf(`{"topic":%s,"partitionIds":[%s]}`, quoted(v.Topics[i].Topic), cli.JoinInts(v.Topics[i].Partitions, ","))
+			return fmt.Sprintf(`{"topic":%s,"partitionIds":[%s]}`, quoted(v.Topics[i].Topic), strings.ReplaceAll(strings.Trim(fmt.Sprint(v.Topics[i].Partitions), "[]"), " ", ","))
 		})
 	}
 	o.number("transactionLastUpdateTimestampMs", v.LastUpdateTimestamp)

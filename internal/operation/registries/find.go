@@ -1,4 +1,6 @@
-package cli
+// Package registries finds the schema registry that a cluster's brokers serve, and decides which of a
+// client's credentials that registry gets. It keeps no state.
+package registries
 
 import (
 	"context"
@@ -15,6 +17,8 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/clientconn"
+	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
@@ -28,41 +32,34 @@ import (
 )
 
 const (
-	registryPrefix = "schema.registry."
-	// sendsToken is no setting. AddRegistryLogin adds it in place of a token, which would expire.
+	// Prefix begins the client properties that are for a registry.
+	Prefix = "schema.registry."
+	// sendsToken is no setting. AddLogin adds it in place of a token, which would expire.
 	sendsToken = "barnabas.registry.sends.token"
 	// probeTimeout bounds asking one broker, and trying its registry's address.
 	probeTimeout = 5 * time.Second
 )
 
-// ErrRegistryUnreachable is in the error of FindRegistry if a broker has a registry that does not respond to this client.
-var ErrRegistryUnreachable = errors.New("it cannot be reached")
+// ErrUnreachable is in the error of Find if a broker has a registry that does not respond to this client.
+var ErrUnreachable = errors.New("it cannot be reached")
 
-// NoRegistry is the error for a cluster in which FindRegistry has found none. It ends with the
-// sentence that tells the command's way to name another registry.
-func NoRegistry(otherwise string) error {
-	return Errorf("No running broker serves a schema registry. To get one, stop a broker, and start it again as before with one more option:\n"+
-		"  barnabas start --override schema.registry.listen=127.0.0.1:8081\n"+
-		"That property may also go into its server.properties. %s", otherwise)
-}
-
-// FindRegistry returns a client's properties with the address of the cluster's own schema
+// Find returns a client's properties with the address of the cluster's own schema
 // registry, and with the client's TLS settings and login for it. It returns props itself
 // if they name a registry or no broker serves one.
-func FindRegistry(ctx context.Context, cl *kgo.Client, props map[string]string) (map[string]string, error) {
-	return FindRegistryVia(ctx, cl, props, new(net.Dialer).DialContext)
+func Find(ctx context.Context, cl *kgo.Client, props map[string]string) (map[string]string, error) {
+	return FindVia(ctx, cl, props, new(net.Dialer).DialContext)
 }
 
-// FindRegistryVia is FindRegistry with a function that opens the TCP connections to registries.
-func FindRegistryVia(ctx context.Context, cl *kgo.Client, props map[string]string, dial secure.DialFunc) (map[string]string, error) {
-	if props[registryPrefix+"url"] != "" {
+// FindVia is Find with a function that opens the TCP connections to registries.
+func FindVia(ctx context.Context, cl *kgo.Client, props map[string]string, dial secure.DialFunc) (map[string]string, error) {
+	if props[Prefix+"url"] != "" {
 		return props, nil
 	}
 	cluster, err := operation.DescribeBrokers(ctx, cl)
 	if err != nil || cluster.ClusterID == nil {
 		return props, err
 	}
-	found := WithRegistryTLS(props)
+	found := WithTLS(props)
 	urls, errs := make([]string, len(cluster.Brokers)), make([]error, len(cluster.Brokers))
 	var probes sync.WaitGroup
 	for i, broker := range cluster.Brokers {
@@ -72,37 +69,37 @@ func FindRegistryVia(ctx context.Context, cl *kgo.Client, props map[string]strin
 	if urls = slices.DeleteFunc(urls, func(u string) bool { return u == "" }); len(urls) == 0 {
 		return props, errors.Join(errs...)
 	}
-	found[registryPrefix+"url"] = strings.Join(urls, ",")
-	AddRegistryLogin(found, urls)
+	found[Prefix+"url"] = strings.Join(urls, ",")
+	AddLogin(found, urls)
 	return found, nil
 }
 
-// WithRegistryTLS returns a copy in which the registry has the ssl properties, unless it has its own.
-func WithRegistryTLS(props map[string]string) map[string]string {
+// WithTLS returns a copy in which the registry has the ssl properties, unless it has its own.
+func WithTLS(props map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, props)
 	for name := range props {
-		if strings.HasPrefix(name, registryPrefix+"ssl.") {
+		if strings.HasPrefix(name, Prefix+"ssl.") {
 			return all
 		}
 	}
 	for name, value := range props {
 		if strings.HasPrefix(name, "ssl.") {
-			all[registryPrefix+name] = value
+			all[Prefix+name] = value
 		}
 	}
 	return all
 }
 
-// AddRegistryLogin passes on the SASL password or token, unless that would expose it: SCRAM never
-// sends a password, and SASL_SSL encrypts both. Only [NewRegistry] makes a client that sends the token.
-func AddRegistryLogin(props map[string]string, urls []string) {
+// AddLogin passes on the SASL password or token, unless that would expose it: SCRAM never
+// sends a password, and SASL_SSL encrypts both. Only [New] makes a client that sends the token.
+func AddLogin(props map[string]string, urls []string) {
 	for _, name := range []string{"basic.auth.user.info", "bearer.auth.token"} {
-		if props[name] != "" || props[registryPrefix+name] != "" {
+		if props[name] != "" || props[Prefix+name] != "" {
 			return
 		}
 	}
-	mechanism := Mechanism(props)
+	mechanism := clientconn.Mechanism(props)
 	if mechanism == "" {
 		return
 	}
@@ -125,14 +122,14 @@ func AddRegistryLogin(props map[string]string, urls []string) {
 	}
 }
 
-// NewRegistry returns a client for the properties that FindRegistry has returned, or nil if they
+// New returns a client for the properties that Find has returned, or nil if they
 // name no registry. It opens no connection.
-func NewRegistry(props map[string]string) (*schema.Registry, error) {
-	return NewRegistryVia(props, new(net.Dialer).DialContext)
+func New(props map[string]string) (*schema.Registry, error) {
+	return NewVia(props, new(net.Dialer).DialContext)
 }
 
-// NewRegistryVia is NewRegistry with a function that opens the TCP connections to registries.
-func NewRegistryVia(props map[string]string, dial secure.DialFunc) (*schema.Registry, error) {
+// NewVia is New with a function that opens the TCP connections to registries.
+func NewVia(props map[string]string, dial secure.DialFunc) (*schema.Registry, error) {
 	if props[sendsToken] == "" {
 		return schema.NewRegistryVia(props, dial)
 	}
@@ -163,7 +160,8 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(wire.RegistryTag, nil)
 	response, err := request.RequestWith(ctx, cl.Broker(int(broker.NodeID)))
-	if _, unreachable := errors.AsType[net.Error](err); unreachable || err != nil && Retriable(err) {
+	_, isOfNetwork := errors.AsType[net.Error](err)
+	if isOfNetwork || kgo.IsRetryableBrokerErr(err) || errors.As(err, new(*kgo.ErrFirstReadEOF)) || errors.Is(err, context.Canceled) {
 		return "", fmt.Errorf("asking broker %d for its schema registry: %w", broker.NodeID, err)
 	} else if err != nil {
 		return "", nil // older than Kafka 2.8
@@ -192,7 +190,7 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 			return address, nil
 		}
 	}
-	return "", fmt.Errorf("broker %d serves a schema registry at %s, but %w; set schema.registry.url: %w", broker.NodeID, bound, ErrRegistryUnreachable, err)
+	return "", fmt.Errorf("broker %d serves a schema registry at %s, but %w; set schema.registry.url: %w", broker.NodeID, bound, ErrUnreachable, err)
 }
 
 // probeRegistry verifies that an address leads to the registry of this cluster. Behind a
@@ -201,7 +199,7 @@ func probeRegistry(ctx context.Context, address, host, cluster string, props map
 	var settings *tls.Config
 	if strings.HasPrefix(address, "https:") {
 		loaded, err := keystore.FromProperties(func(name string) (string, bool) {
-			value, ok := props[registryPrefix+name]
+			value, ok := props[Prefix+name]
 			return value, ok
 		}).Load()
 		if err != nil {
@@ -222,4 +220,8 @@ func probeRegistry(ctx context.Context, address, host, cluster string, props map
 		return fmt.Errorf("%s belongs to another server", address)
 	}
 	return nil
+}
+
+func securityClient(props map[string]string) secure.Client {
+	return secure.Client{Properties: secure.FromMap(props), JVM: config.JVMOptionsFromEnv()}
 }

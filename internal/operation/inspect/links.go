@@ -1,4 +1,4 @@
-package copies
+package inspect
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"barnabas/internal/mirror/mirrorreq"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -23,9 +22,9 @@ func DescribeLinks(ctx context.Context, k *kgo.Client) ([]mirrorreq.LinkStatus, 
 	return links, err
 }
 
-// WhyMirrored explains a topic that a link fills. A controller that does not respond is reported already.
-func WhyMirrored(ctx context.Context, controller *kgo.Broker, topic string) (reasons []string) {
-	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
+// whyMirrored explains a topic that a link fills. A controller that does not respond is reported already.
+func whyMirrored(ctx context.Context, controller *kgo.Broker, topic string) (reasons []string) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	var links []mirrorreq.LinkStatus
 	_ = command.Call(ctx, controller.Request, mirrorreq.StatusCommand, mirrorreq.Request{}, &links)

@@ -1,4 +1,4 @@
-package rebalance
+package moves
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/diagnosis/survey"
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/operation"
 )
 
 // checkKeepsOlderRecords rejects a plan that removes a follower of a leader that lacks older records. A new
@@ -50,7 +50,7 @@ func checkLeader(ctx context.Context, client mover.Client, status *mover.Status,
 	warnings, responded := survey.LackedRecords(ctx, client.Kafka, leader)
 	for _, w := range warnings {
 		if slices.ContainsFunc(moves, func(move balance.Move) bool { return concernsMove(w, move) }) {
-			return cli.Errorf("%s, and the plan may remove their only copy; nothing was changed. "+
+			return operation.Errorf("%s, and the plan may remove their only copy; nothing was changed. "+
 				"To keep them, first let one of those brokers lead, and rebuild the other replicas: "+
 				"see docs/recover/offline-partition.md#if-the-leader-lacks-older-records. "+
 				"If they are not needed, delete them with delete-records, or add %s:%s to warnings.silenced",
@@ -62,7 +62,7 @@ func checkLeader(ctx context.Context, client mover.Client, status *mover.Status,
 	if responded || isSuspect(status, leader) {
 		return nil
 	}
-	return cli.Errorf("broker %d leads %s, but did not respond to the check for records that only its followers hold; "+
+	return operation.Errorf("broker %d leads %s, but did not respond to the check for records that only its followers hold; "+
 		"nothing was changed. Try again, and restart that broker if this persists", leader, moves[0].TopicPartition())
 }
 

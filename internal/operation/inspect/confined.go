@@ -1,4 +1,4 @@
-package diagnose
+package inspect
 
 import (
 	"context"
@@ -7,15 +7,14 @@ import (
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/security/acl"
-	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// isConfined reports whether the caller is known to lack one of these rights on the cluster, and so is served
+// IsConfined reports whether the caller is known to lack one of these rights on the cluster, and so is served
 // at most as a team's insider. A request that needs them would only add a denial to the broker's log.
-func isConfined(ctx context.Context, broker kmsg.Requestor, needed ...acl.Operation) bool {
-	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
+func IsConfined(ctx context.Context, broker kmsg.Requestor, needed ...acl.Operation) bool {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 
 	var rights acl.Operations

@@ -1,16 +1,12 @@
-package cli
+package clientconn
 
 import (
 	"context"
 	"net"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"barnabas/internal/config"
-	"barnabas/internal/sys/redial"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,12 +24,8 @@ func TestAShortRequestTimeoutAppliesOnlyToConsumers(t *testing.T) {
 		{"2147483647", maxOverhead, maxOverhead / 2},
 	} {
 		props := map[string]string{requestTimeoutKey: c.value}
-		options, err := ClientOptions("127.0.0.1:1", props, config.JVMOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
 		overhead := func(more ...kgo.Opt) any {
-			k, err := kgo.NewClient(append(options, more...)...)
+			k, err := Open(Config{Servers: "127.0.0.1:1", Properties: props}, more...)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -47,7 +39,7 @@ func TestAShortRequestTimeoutAppliesOnlyToConsumers(t *testing.T) {
 }
 
 func TestAnInvalidTimeoutIsNamed(t *testing.T) {
-	_, err := ClientOptions("127.0.0.1:1", map[string]string{setupTimeoutKey: "5s"}, config.JVMOptions{})
+	_, err := New(Config{Servers: "127.0.0.1:1", Properties: map[string]string{setupTimeoutKey: "5s"}})
 	if err == nil || !strings.Contains(err.Error(), setupTimeoutKey) {
 		t.Errorf("invalid timeout: error = %v, want one that names %s", err, setupTimeoutKey)
 	}
@@ -56,15 +48,11 @@ func TestAnInvalidTimeoutIsNamed(t *testing.T) {
 func TestAMemberRetriesThroughABriefNetworkFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		props := map[string]string{requestTimeoutKey: "10000", setupTimeoutKey: "5000"}
-		options, err := ClientOptions("127.0.0.1:1", props, config.JVMOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		silent := redial.Within(5*time.Second, func(ctx context.Context, _, _ string) (net.Conn, error) {
+		silent := func(ctx context.Context, _, _ string) (net.Conn, error) {
 			<-ctx.Done()
 			return nil, &net.OpError{Op: "dial", Err: ctx.Err()}
-		})
-		k, err := kgo.NewClient(slices.Concat(options, MemberRetries(props), []kgo.Opt{kgo.Dialer(silent)})...)
+		}
+		k, err := Open(Config{Servers: "127.0.0.1:1", Properties: props, Dial: silent}, MemberRetries())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package diagnose
+package inspect
 
 import (
 	"testing"
@@ -15,7 +15,7 @@ func TestPartitionsThatFailAfterTheBrokersReportedDecideTheVerdict(t *testing.T)
 	} {
 		s := &ClusterStatus{Report: &survey.Report{}}
 		s.addUnhealthy(unhealthy, nil)
-		s.summarize()
+		s.Summarize()
 		if s.State != want || len(s.Problems) != len(unhealthy) {
 			t.Errorf("the cluster is %s with the problems %q, want %s", s.State, s.Problems, want)
 		}
