@@ -75,13 +75,16 @@ func lineOfRepeats(run []Event) Event {
 		total.Until += e.duration().Milliseconds()
 		total.Count += e.Count
 		total.Effects = append(total.Effects, e.Effects...)
+		total.Open = total.Open || e.Open
+		if e.peak > total.peak {
+			total.peak, total.Detail, total.User, total.Client = e.peak, e.Detail, e.User, e.Client
+		}
 	}
-	line.Count, line.Effects = total.Count, total.Effects
+	line.Count, line.Effects, line.Open = total.Count, total.Effects, total.Open
 
 	lastAt := time.UnixMilli(last.Time).Format(time.TimeOnly)
 	switch {
 	case isCountedApart(line.Kind): // its count already says how often
-		line.Detail, line.Client = last.Detail, last.Client
 		line.Text = line.describe(subject)
 	case line.Kind == eventreq.Change:
 		line.Text = fmt.Sprintf("%s (%d times, the last at %s)", last.Text, len(run), lastAt)

@@ -47,7 +47,7 @@ var sentences = map[string]sentence{
 	},
 
 	eventreq.Deleted: func(e *Event, group string) string {
-		records := counted(e.Count, "unread record")
+		records := e.count("unread record")
 		if len(e.Topics) > 0 { // a share group's count is for all its topics
 			records += " of " + prose.Some(e.Topics)
 		}
@@ -55,7 +55,7 @@ var sentences = map[string]sentence{
 	},
 	eventreq.Skipped: func(e *Event, topic string) string {
 		return fmt.Sprintf("a running consumer, %s, lost %s of %s to retention or a deletion",
-			person(e.User, e.Client, ""), counted(e.Count, "unread record"), bare(topic))
+			person(e.User, e.Client, ""), e.count("unread record"), bare(topic))
 	},
 	eventreq.WriteJump: func(e *Event, topic string) string {
 		text := fmt.Sprintf("writes to %s rose %s for %s, %s in all", bare(topic), e.Detail, e.length(), prose.Bytes(e.Count))
@@ -188,13 +188,13 @@ func describeRebalances(e *Event, group string) string {
 		return text
 	}
 	if e.Client == "" {
-		return text + "; the last reason: " + e.Detail
+		return text + ": " + e.Detail
 	}
-	return fmt.Sprintf("%s; the last reason, of client %s: %s", text, word(e.Client), e.Detail)
+	return fmt.Sprintf("%s because of client %s: %s", text, word(e.Client), e.Detail)
 }
 
 func describeFailedLogins(e *Event, _ string) string {
-	text := counted(e.Count, "login") + " failed"
+	text := e.count("login") + " failed"
 	switch {
 	case e.User != "":
 		text += " as " + person(e.User, "", "")

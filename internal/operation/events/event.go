@@ -68,6 +68,8 @@ type Event struct {
 	sources []recordID
 	// beganAfter marks a crash that no other broker saw. Time is then the last sign of life.
 	beganAfter bool
+	// peak is the highest rate of a jump.
+	peak int64
 	// isRepeated marks a line of Condense that stands for several events of its resource.
 	isRepeated bool
 }
@@ -87,6 +89,7 @@ type record struct {
 	position int // in its response, which orders the changes of one millisecond
 	// isFirstStart marks the start with which its broker's history begins.
 	isFirstStart bool
+	peak         int64 // of a jump
 }
 
 // recordID is the same in each response that has the record, also as a lasting one grows.
@@ -127,7 +130,7 @@ func (r record) event() Event {
 		Time: r.Time, Until: r.Until, Ongoing: r.Ongoing, Open: r.Open && !r.Ongoing,
 		Kind: r.Kind, Resource: r.Resource, Topics: r.Topics, Detail: r.Text, Count: r.Count,
 		User: r.User, Client: r.Client, Address: r.Address, Outcome: r.Outcome, Values: r.Values, Routine: r.Routine,
-		sources: []recordID{r.id},
+		sources: []recordID{r.id}, peak: r.peak,
 	}
 	if r.Kind != eventreq.WriteJump {
 		e.RecordedBy = []int32{r.Node}

@@ -133,8 +133,8 @@ func TestEachCauseIsOneLine(t *testing.T) {
 		}, []string{"node 3 crashed or was killed, and was down for 40 s; writes with acks=all were rejected for 18 s"}},
 		"a crash that no peer saw": {[]eventreq.Event{startedAfterCrash(1, 60, 140)},
 			[]string{"node 1 crashed or was killed, and was down for at most 1 min 20 s"}},
-		"a freeze, in which only that node missed the quorum": {[]eventreq.Event{
-			suspect(1, 3, 100, 130), ofCluster(3, quorumUnavailable, 130, 132), lasting(3, "zookeeper-disconnected", problem.Node(3), 130, 132),
+		"a freeze, after which only that node missed the others": {[]eventreq.Event{
+			suspect(1, 3, 100, 130), suspect(3, 2, 129, 130), ofCluster(3, quorumUnavailable, 130, 132), lasting(3, "zookeeper-disconnected", problem.Node(3), 130, 132),
 		}, []string{"node 3 was unreachable for 30 s"}},
 		"a freeze soon after a crash": {[]eventreq.Event{suspect(1, 3, 100, 110), startedAfterCrash(3, 60, 111), suspect(1, 3, 116, 130)},
 			[]string{"node 3 crashed or was killed, and was down for 11 s", "node 3 was unreachable for 14 s"}},

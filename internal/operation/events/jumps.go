@@ -37,17 +37,17 @@ func (f figures) jumps(q Query) (records []record) {
 	}
 
 	for _, topic := range slices.Sorted(maps.Keys(busy)) {
-		for _, e := range f.jumpsOf(topic) {
-			isOfUser := q.User == "" || e.User == q.User || e.User == "User:"+q.User
-			if isOfUser && e.Until >= q.Since.UnixMilli() {
-				records = append(records, record{Event: e, id: recordID{time: e.Time, kind: e.Kind, resource: e.Resource}})
+		for _, r := range f.jumpsOf(topic) {
+			isOfUser := q.User == "" || r.User == q.User || r.User == "User:"+q.User
+			if isOfUser && r.Until >= q.Since.UnixMilli() {
+				records = append(records, r)
 			}
 		}
 	}
 	return records
 }
 
-func (f figures) jumpsOf(topic string) (found []eventreq.Event) {
+func (f figures) jumpsOf(topic string) (found []record) {
 	kept := max(fewestPeriods, int(baselineTime.Milliseconds()/f.step))
 	var usual []int64 // the rates of the periods before this one
 	var current *jump
@@ -62,11 +62,11 @@ func (f figures) jumpsOf(topic string) (found []eventreq.Event) {
 		case current == nil:
 		case !isJump(rate, current.base):
 			usual = usual[:len(usual)-current.periods] // a second flood is measured against the same load
-			found, current = append(found, current.event(topic)), nil
+			found, current = append(found, current.record(topic)), nil
 		case current.periods >= kept: // it has become the usual load
-			e := current.event(topic)
-			e.Open = true
-			found, current = append(found, e), nil
+			r := current.record(topic)
+			r.Open = true
+			found, current = append(found, r), nil
 		}
 		if current == nil && rate >= leastJump && len(usual) >= fewestPeriods {
 			if base := median(usual[max(0, len(usual)-kept):]); isJump(rate, base) {
@@ -81,9 +81,9 @@ func (f figures) jumpsOf(topic string) (found []eventreq.Event) {
 	}
 
 	if current != nil {
-		e := current.event(topic)
-		e.Ongoing = e.Until+f.step > f.now
-		found = append(found, e)
+		r := current.record(topic)
+		r.Ongoing = r.Until+f.step > f.now
+		found = append(found, r)
 	}
 	return found
 }
@@ -110,11 +110,12 @@ func (j *jump) add(traffic eventreq.Traffic, rate, until int64) {
 	}
 }
 
-func (j *jump) event(topic string) eventreq.Event {
+func (j *jump) record(topic string) record {
 	records := j.peak * j.atPeak.Records / j.atPeak.In
-	return eventreq.Event{
+	e := eventreq.Event{
 		Time: j.began, Until: j.until, Kind: eventreq.WriteJump, Resource: problem.Topic(topic),
 		User: j.atPeak.User, Client: j.atPeak.Client, Count: j.bytes,
 		Text: fmt.Sprintf("from %s/s to %s/s (%s/s)", prose.Bytes(j.base), prose.Bytes(j.peak), counted(records, "record")),
 	}
+	return record{Event: e, id: recordID{time: e.Time, kind: e.Kind, resource: e.Resource}, peak: j.peak}
 }

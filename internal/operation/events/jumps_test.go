@@ -35,6 +35,14 @@ func TestAJumpIsFoundInTheSumOfAllBrokers(t *testing.T) {
 	}
 }
 
+func TestRepeatedJumpsAreOneLineWithTheHighestRate(t *testing.T) {
+	parts := responses(600)
+	writing(&parts[0], 0, 0, 0, 0, 4096, 0, 1024, 0)
+	expectTexts(t, Condense(assemble(parts, Query{Since: night}).Events),
+		"writes to clicks rose from 0 B/s to 4.0 MiB/s (4,096 records/s) for 2 min, 300.0 MiB in all; "+
+			"the largest writer was loader (the total of 2 times, the last at 01:05:00)")
+}
+
 func TestWhatIsNoJump(t *testing.T) {
 	for name, prepare := range map[string]func(parts []part){
 		"a leader that has moved": func(parts []part) {

@@ -87,7 +87,7 @@ func (e *Event) absorb(other Event) {
 
 	if other.end() > e.end() {
 		e.Until, e.Open = other.end(), other.Open
-		if e.Kind == eventreq.Rebalances || e.Kind == eventreq.WriteJump {
+		if e.Kind == eventreq.WriteJump { // a Follower has seen more of it
 			e.Detail, e.User, e.Client = other.Detail, other.User, other.Client
 		}
 	}

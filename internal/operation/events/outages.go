@@ -38,7 +38,26 @@ func findOutages(records []record, slack int64) (outages []Event, rest []record)
 	for _, a := range absences {
 		outages = append(outages, a.Event)
 	}
-	return outages, rest
+	return foldOwnSuspicions(outages, slack), rest
+}
+
+// foldOwnSuspicions folds what a node thought of the others under its own, longer absence. When it
+// returns from a pause, it has not heard from them for as long, and suspects them for a moment.
+func foldOwnSuspicions(outages []Event, slack int64) []Event {
+	isFolded := make([]bool, len(outages))
+	for i, e := range outages {
+		if e.Kind != Unreachable || e.Ongoing || len(e.RecordedBy) != 1 {
+			continue
+		}
+		owner := slices.IndexFunc(outages, func(own Event) bool {
+			isAround := own.Time <= e.Time && e.Until <= own.Until+slack && own.duration() > e.duration()
+			return own.Kind == Unreachable && own.Resource == problem.Node(e.RecordedBy[0]) && isAround
+		})
+		if owner >= 0 && !isFolded[owner] {
+			outages[owner].Effects, isFolded[i] = append(outages[owner].Effects, e), true
+		}
+	}
+	return without(outages, isFolded)
 }
 
 // kindOfFault gives the same kind to all records of one fault of a node, and leaves the others' kinds.

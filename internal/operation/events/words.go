@@ -104,6 +104,14 @@ func (e *Event) length() string {
 	}
 }
 
+// count is counted for the event's Count. That of a broker that has crashed meanwhile may be too low.
+func (e *Event) count(noun string) string {
+	if e.Open {
+		return "at least " + counted(e.Count, noun)
+	}
+	return counted(e.Count, noun)
+}
+
 // tense chooses a verb by whether the event lasts now.
 func (e *Event) tense(past, present string) string {
 	if e.Ongoing {

@@ -16,9 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// lostRecords is the warning that a coordinator keeps for a day after a loss.
-const lostRecords problem.Code = "group-lost-records"
-
 // warningTimeout is how long each broker may take for its warnings.
 const warningTimeout = 3 * time.Second
 
@@ -85,7 +82,7 @@ func lossWarning(ctx context.Context, k *kgo.Client, r Report) string {
 		return ""
 	}
 	for _, f := range report.Findings {
-		if f.Code == lostRecords && f.Resource == (problem.Resource{Kind: problem.KindGroup, Name: r.Group}) {
+		if f.Code == survey.GroupLostRecords.Code && f.Resource == (problem.Resource{Kind: problem.KindGroup, Name: r.Group}) {
 			return f.Cause
 		}
 	}
