@@ -15,6 +15,7 @@ import (
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
+	"barnabas/test/support/relay"
 )
 
 // unnoticed keeps a frozen node in the metadata, and in its roles.
@@ -73,6 +74,25 @@ func TestAPauseFailsNoReader(t *testing.T) {
 	checkNoneFails(t, readers, healthy, runAtOnce(readers))
 }
 
+//tier:release runs every reader twice more
+func TestALongRoundTripFailsNoReader(t *testing.T) {
+	var distant []string
+	behindRelay := func(t testing.TB, n *fixture.Node) {
+		address := "127.0.0.1:" + real.FreePort(t)
+		front := relay.Start(t, address, relay.Options{Delay: 500 * time.Millisecond})
+		distant = append(distant, front.Addr)
+		n.Properties = append(n.Properties,
+			fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s,FAR://%s", n.Addr, n.Controller, address),
+			fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,FAR://%s", n.Addr, front.Addr),
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:PLAINTEXT", "inter.broker.listener.name=PLAINTEXT")
+	}
+	c := startWithReaders(t, unnoticed, behindRelay)
+	near := runOnHealthyCluster(t, allReaders(t, c.User))
+
+	readers := allReaders(t, c.At(strings.Join(distant, ",")))
+	checkNoneFails(t, readers, near, runAtOnce(readers))
+}
+
 // checkNoneFails allows status to call the cluster degraded, which is its result.
 func checkNoneFails(t *testing.T, readers []reader, healthy, got []outcome) {
 	t.Helper()
@@ -95,7 +115,7 @@ func TestLongCommandsOutlastAFreeze(t *testing.T) {
 
 	followers := []*real.Process{
 		real.Start(t, "consume", c.Command("consume orders --from-beginning --follow")),
-		real.Start(t, "consume in a group", c.Command("consume orders --follow --group b")),
+		real.Start(t, "consume in a group", c.Command("consume orders --follow --group b --commit-on-write")),
 	}
 	produce := c.Command("produce orders --partition 1")
 	input, err := produce.StdinPipe()

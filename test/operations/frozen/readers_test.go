@@ -170,6 +170,7 @@ func startWithReaders(t *testing.T, options ...fixture.Option) *fixture.Cluster 
 	for _, group := range []string{"a", "b", "c"} { // their hashes are consecutive
 		c.Commit(group, "orders", 0, 0)
 	}
+	c.Run("share-groups create queue --topic orders")
 	return c
 }
 
@@ -182,7 +183,6 @@ func allReaders(t *testing.T, u fixture.User) []reader {
 	} {
 		fixture.Check(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
-	u.Run("share-groups create queue --topic orders")
 	u.Run("schemas register s --file " + filepath.Join(dir, "s.avsc"))
 	return append(readingCommands(u, dir), readingPages(t, u)...)
 }
