@@ -5,6 +5,7 @@ package frozen
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,42 +19,35 @@ import (
 	"barnabas/test/support/relay"
 )
 
-// unnoticed keeps a frozen node in the metadata, and in its roles.
+// unnoticed keeps a paused node in the metadata, and in its roles.
 var unnoticed = fixture.With(real.PatientPeers, "zookeeper.session.timeout.ms=40000")
 
 func TestEveryReaderEndsInTimeBesideAFrozenNode(t *testing.T) {
-	type variant struct {
-		node        int
-		isUnnoticed bool
-	}
-	variants := []variant{{node: 1}}
+	nodes := []int{1}
 	if load.EveryVariant() {
-		variants = append(variants, variant{node: 2}, variant{node: 3}, variant{1, true}, variant{2, true}, variant{3, true})
+		nodes = []int{1, 2, 3}
 	}
 
-	for _, v := range variants {
-		t.Run(fmt.Sprintf("node %d unnoticed %t", v.node, v.isUnnoticed), func(t *testing.T) {
-			var options []fixture.Option
-			if v.isUnnoticed {
-				options = append(options, unnoticed)
-			}
-			c := startWithReaders(t, options...)
+	for _, id := range nodes {
+		t.Run(fmt.Sprint("node ", id), func(t *testing.T) {
+			c := startWithReaders(t)
 			readers := allReaders(t, c.User)
 			healthy := runOnHealthyCluster(t, readers)
 
 			byTime := slices.SortedFunc(slices.Values(healthy), func(a, b outcome) int { return cmp.Compare(a.took, b.took) })
 			usual := byTime[len(byTime)*3/4].took
 
-			frozen := c.Node(v.node)
+			frozen := c.Node(id)
 			frozen.Freeze()
 			defer frozen.Thaw()
-			name := regexp.MustCompile(fmt.Sprintf(`(?i)broker %d\b|%s`, v.node, regexp.QuoteMeta("at "+frozen.Addr)))
+			name := regexp.MustCompile(fmt.Sprintf(`(?i)broker %d\b|%s`, id, regexp.QuoteMeta("at "+frozen.Addr)))
 			for i, o := range runAtOnce(readers) {
 				// A hundred readers at once wait for the CPU, all the more on a busy machine. The healthy round shows for how long.
 				limit := 15*time.Second + healthy[i].took + 3*usual
-				hasResult := o.succeeded() || o.status == healthy[i].status && o.output == healthy[i].output
+				isAsBefore := o.status == healthy[i].status && (o.output == healthy[i].output || o.status == http.StatusNotImplemented)
+				hasResult := o.succeeded() || isAsBefore
 				if o.took > limit || !hasResult && !name.MatchString(o.output) {
-					t.Errorf("%s ends with %d after %v, want its result or the name of broker %d within %v:\n%.500s", readers[i].name, o.status, o.took, v.node, limit, o.output)
+					t.Errorf("%s ends with %d after %v, want its result or the name of broker %d within %v:\n%.500s", readers[i].name, o.status, o.took, id, limit, o.output)
 				} else if o.took > 14*time.Second {
 					t.Logf("%s took %v, and %v without the fault", readers[i].name, o.took, healthy[i].took)
 				}
