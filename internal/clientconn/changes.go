@@ -47,8 +47,8 @@ func (e *UnknownResultError) Error() string {
 
 // changes keeps one client from repeating a change (invariant 5). franz-go repeats any request whose connection
 // has failed. It also closes connections itself, as when a broker leaves the metadata, and then hides the error
-// that a read has returned. So the repetition is refused where it is written. It may be split or ordered
-// differently, so every request of that kind is refused, until the next [Attempt].
+// that a read has returned. So the repetition is rejected where it is written. It may be split or ordered
+// differently, so every request of that kind is rejected, until the next [Attempt].
 type changes struct {
 	onLost func(*UnknownResultError) // may be nil
 
@@ -107,10 +107,10 @@ type guardedConn struct {
 	sent    *changes
 	address string
 
-	pending             map[uint32]kmsg.Key // the changes without a response, by correlation id
-	requested, answered uint32              // the last correlation ids
-	header              []byte              // of the response that is being read: its size and correlation id
-	remaining           int                 // of that response, once the size is known
+	pending              map[uint32]kmsg.Key // the changes without a response, by correlation id
+	requested, responded uint32              // the last correlation ids
+	header               []byte              // of the response that is being read: its size and correlation id
+	remaining            int                 // of that response, once the size is known
 }
 
 // parseRequest returns a request's key and correlation id. franz-go writes each request at once.
@@ -127,7 +127,7 @@ func (c *guardedConn) Write(frame []byte) (int, error) {
 	isChange := slices.Contains(changeKeys, key)
 
 	c.sent.mu.Lock()
-	isIdle := c.requested == c.answered
+	isIdle := c.requested == c.responded
 	c.sent.mu.Unlock()
 	if isChange && isIdle && isClosedByPeer(c.Conn) {
 		return 0, io.EOF // franz-go takes a new connection
@@ -164,7 +164,7 @@ func (c *guardedConn) Read(p []byte) (int, error) {
 	}
 
 	// A read that is in line before the change gets its own error, and is retried.
-	_, isNext := c.pending[c.answered+1]
+	_, isNext := c.pending[c.responded+1]
 	if lost := c.losePendingLocked(err); isNext {
 		return n, lost
 	}
@@ -188,8 +188,8 @@ func (c *guardedConn) followResponsesLocked(read []byte) {
 
 		if len(c.header) >= sizeLength && c.remaining == 0 {
 			if len(c.header) == headerLength { // a bare SASL token may be shorter
-				c.answered = binary.BigEndian.Uint32(c.header[sizeLength:])
-				delete(c.pending, c.answered)
+				c.responded = binary.BigEndian.Uint32(c.header[sizeLength:])
+				delete(c.pending, c.responded)
 			}
 			c.header = c.header[:0]
 		}

@@ -20,12 +20,18 @@ import (
 type reach struct {
 	failed atomic.Pointer[kgo.BrokerMetadata] // the last advertised broker that did not respond
 	lost   atomic.Pointer[clientconn.UnknownResultError]
-	silent sync.Map // from an address to how a message calls its broker
+	silent sync.Map // of *clientconn.SilentError, by address
+	ids    sync.Map // of the advertised brokers that were dialed, by address
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (r *reach) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if isSeed := broker.NodeID < 0; !isSeed && err != nil {
+	if isSeed := broker.NodeID < 0; isSeed {
+		return
+	}
+
+	r.ids.Store(net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))), broker.NodeID)
+	if err != nil {
 		r.failed.Store(&broker)
 	}
 }
@@ -33,14 +39,19 @@ func (r *reach) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ ne
 func (r *reach) noteLost(lost *clientconn.UnknownResultError) { r.lost.Store(lost) }
 
 func (r *reach) noteSilent(silent *clientconn.SilentError) {
-	r.silent.Store(silent.Address, silent.Broker())
+	r.silent.Store(silent.Address, silent)
 }
 
 // describeSilent returns a clause about the brokers that have been silent, or "".
 func (r *reach) describeSilent() string {
 	var names []string
-	for _, name := range r.silent.Range {
-		names = append(names, name.(string))
+	for address, value := range r.silent.Range {
+		// kgo tells an id only when the attempt to connect has ended, which can be after the verdict.
+		silent := *value.(*clientconn.SilentError)
+		if id, ok := r.ids.Load(address); ok {
+			silent.ID = id.(int32)
+		}
+		names = append(names, silent.Broker())
 	}
 	if len(names) == 0 {
 		return ""
