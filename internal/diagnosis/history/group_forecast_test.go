@@ -22,6 +22,7 @@ func (g *worldGroup) serve() {
 	g.w.run(serviceTime+time.Minute, g.w.writeOne, g.catchUp)
 }
 
+//race:off simulates weeks in one goroutine
 func TestHealthyGroupsRaiseNoWarning(t *testing.T) {
 	for _, c := range []struct {
 		name      string

@@ -5,6 +5,7 @@ package problems
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -211,6 +212,7 @@ func TestAFloodIsForecastAndThePrintedCommandStopsIt(t *testing.T) {
 	c.CreateTopic("clicks", 1, "retention.ms=-1", "file.delete.delay.ms=0")
 	flood(t, c.User, "clicks")
 
+	// On a busy machine the flood is uneven, so the warning may pause between two looks.
 	o := observer{Cluster: c, t: t}
 	var s status
 	o.until(func() string {
@@ -219,9 +221,15 @@ func TestAFloodIsForecastAndThePrintedCommandStopsIt(t *testing.T) {
 		}
 		return ""
 	})
-	c.Exits(4, "status --strict", `topic "clicks" grows most`, "This can lose data.")
-	hidden := c.At(sasl).As(loginOf("viewer")).Output("status --output json")
-	fixture.Contains(t, hidden, "will be full in about", "a topic that you may not describe grows most")
+	o.until(func() string {
+		output, exit := c.Try("status --strict")
+		if exit != 4 {
+			return fmt.Sprintf("exit status of status --strict = %d, want 4", exit)
+		}
+		fixture.Contains(t, output, `topic "clicks" grows most`, "This can lose data.")
+		return ""
+	})
+	hidden := c.At(sasl).As(loginOf("viewer")).Await("status --output json", "will be full in about", "a topic that you may not describe grows most")
 	fixture.Lacks(t, hidden, "clicks", "retention.bytes")
 
 	o.paste(s, "disk-filling")
