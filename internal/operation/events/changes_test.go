@@ -95,7 +95,7 @@ func TestAChangeSaysWhoDidWhat(t *testing.T) {
 			"partitions=3", "replication_factor=-1", "retention.ms=86400000"),
 		"bob grew topic a from 1 to 6 partitions": change(0, "CreatePartitions", "topic a", "partitions=1>6"),
 		"bob moved group g back by 1,500 records (a-b-0 from 1000 to 0, a-b-1 from 500 to 0)": change(0, "OffsetCommit", "group g",
-			"offset.a-b-0=1000>0", "offset.a-b-1=500>0", "offset.a-b-2=0>0"),
+			"offset.a-b-1=500>0", "offset.a-b-0=1000>0", "offset.a-b-2=0>0"),
 		"bob moved group g forward, past 7 records (a-0 from 3 to 10)": change(0, "OffsetCommit", "group g", "offset.a-0=3>10"),
 		"bob deleted group g (a-0 was at 3)":                           change(0, "DeleteGroups", "group g", "offset.a-0=3>[deleted]"),
 		"bob granted app Read on topic shop.*":                         change(0, "CreateAcls", "acl shop.", acl...),

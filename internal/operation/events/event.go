@@ -1,6 +1,8 @@
 package events
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -159,6 +161,11 @@ func offsetsIn(values []eventreq.Value) (offsets []Offset) {
 			offsets = append(offsets, Offset{Topic: topic, Partition: int32(partition), Old: number(v.Old), New: number(v.New)})
 		}
 	}
+
+	// A request has its partitions in any order.
+	slices.SortFunc(offsets, func(a, b Offset) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
 	return offsets
 }
 
