@@ -37,7 +37,8 @@
 // Outcomes:
 //
 //  7. The coordinator is asked to commit a transaction at most once, apart from retries of that
-//     request. Commit and Abort report that one result until the next Begin.
+//     request. Commit and Abort report that one result until the next Begin. No abort follows
+//     a commit to which the coordinator has not responded.
 //  8. With auto-commit, a partition delivers nothing from a position that a reset chose until that
 //     position is stored. Each commit to Kafka renews the offsets that have not changed.
 //  9. Only ZooKeeper shows that a topic was deleted. An error of a broker's metadata moves no offset.

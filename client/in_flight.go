@@ -28,32 +28,29 @@ import (
 // has its own copy of the bytes (startClock, detach); and callbackQueue gets at most a placeholder
 // for the record. The holder's later result is dropped, because reported is set.
 type inFlightRecord struct {
-	kafka      kgo.Record
-	caller     context.Context
-	record     *Record      // the one to report
-	done       func(Result) // may be nil
-	call       *syncCall    // nil unless SendSync sent it
-	index      int          // in call
-	size       int
-	buffer     []byte    // see copyBytes
-	accepted   time.Time // zero if its delivery timeout is left to kgo
-	via        *sender
-	createTime int64 // in milliseconds, if dated; deliveryClock overwrites the one in kafka
+	kafka    kgo.Record
+	caller   context.Context
+	record   *Record      // the one to report
+	done     func(Result) // may be nil
+	call     *syncCall    // nil unless SendSync sent it
+	index    int          // in call
+	size     int
+	buffer   []byte    // see copyBytes
+	accepted time.Time // zero if its delivery timeout is left to kgo
+	via      *sender
 
-	// fill sets the first five of these, SendAsync sets cancelable, and the sender sets the last two.
+	// fill sets the first four of these, SendAsync sets cancelable, and the sender sets the last two.
 	hash       int32 // of the key, for ScalaHash
 	partition  int32 // if explicit
 	explicit   bool
 	keyed      bool
-	dated      bool // the caller has set the timestamp
 	cancelable bool // it fails if caller ends before kgo has it
 	oversized  bool // it exceeds its topic's usual batches
 	alone      bool // it exceeds its topic's large batches
 
-	// These are set on the way into kgo, and read when it returns the record, to decide whether and
-	// where the record is sent again.
-	inLargeBatch bool // it went to a client whose batches can exceed batch.size
-	partitioned  bool // kgo has set kafka.Partition
+	// inLargeBatch is set on the way into a client whose batches can exceed batch.size, and read when
+	// that returns the record, to decide whether it is sent again.
+	inLargeBatch bool
 
 	// placeholder marks an entry of callbackQueue that has no room in the queue to free.
 	placeholder bool
@@ -91,12 +88,7 @@ func (s *inFlightRecord) batchBytes() int {
 }
 
 // prepareResend readies a record that kgo has returned for another client.
-func (s *inFlightRecord) prepareResend() {
-	s.cancelable = false
-	if s.dated {
-		s.kafka.Timestamp = time.UnixMilli(s.createTime)
-	}
-}
+func (s *inFlightRecord) prepareResend() { s.cancelable = false }
 
 // serialized is a record's serialized form, computed before it is queued.
 type serialized struct {
@@ -140,16 +132,13 @@ func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized) {
 	s.size = b.size
 	s.hash, s.keyed = b.hash, b.keyed
 
-	if !r.Timestamp.IsZero() {
-		s.dated = true
-		s.createTime = r.Timestamp.UnixMilli()
-	}
 	if r.Partition != nil {
 		s.partition, s.explicit = *r.Partition, true
 	}
 
 	s.kafka.Context = s
 	s.kafka.Topic = r.Topic
+	s.kafka.Partition = -1 // until kgo has chosen one
 	s.kafka.Timestamp = r.Timestamp
 	s.kafka.Key, s.kafka.Value = b.key, b.value
 	if len(r.Headers) > 0 {
@@ -165,7 +154,7 @@ func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized) {
 // reuse its memory, so kgo gets a copy.
 func (s *inFlightRecord) startClock(now time.Time) {
 	s.accepted = now
-	if !s.dated {
+	if s.kafka.Timestamp.IsZero() {
 		s.kafka.Timestamp = now
 	}
 

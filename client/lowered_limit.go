@@ -93,7 +93,7 @@ func (l *loweredLimit) take() (again, overtaken []*inFlightRecord) {
 			continue
 		}
 
-		if s.partitioned { // in another partition, it would follow later records
+		if s.kafka.Partition >= 0 { // in another partition, it would follow later records
 			s.partition = s.kafka.Partition
 			s.explicit = true
 		}

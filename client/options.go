@@ -165,7 +165,6 @@ func RequestTimeout(d time.Duration) ProducerOption {
 // DeliveryTimeout bounds the time from Send until a record succeeds or fails,
 // including retries (delivery.timeout.ms). The default allows for all retries.
 // A record that still awaits a response then fails with ErrOutcomeUnknown.
-// With kgo.StreamingCompression in Native, it counts from the record's timestamp.
 func DeliveryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.delivery = d })
 }

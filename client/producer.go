@@ -149,10 +149,10 @@ var canceledCtx = func() context.Context {
 // dispatch sends all lingering batches without waiting for them.
 func (p *Producer) dispatch() {
 	for _, s := range p.senders {
-		_ = s.batches.Flush(canceledCtx)
+		s.dispatch()
 	}
 	if spare := p.shrunk.spare.Load(); spare != nil {
-		_ = spare.batches.Flush(canceledCtx)
+		spare.dispatch()
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,7 +27,7 @@ const (
 // client, whose batches are as large as the topic allows, or else alone through a third. Records change
 // clients only after the earlier ones have completed, which preserves their order.
 //
-// One goroutine runs drain while the queue is not empty; close waits for it.
+// One goroutine runs drain while the queue is not empty, and another the Flush of dispatch; close waits for both.
 type sender struct {
 	batches    *kgo.Client
 	idempotent bool
@@ -35,6 +36,10 @@ type sender struct {
 	finish     func(*kgo.Record, error) // called once for each record; it does not block
 	ctx        context.Context          // canceled when Close stops sending
 	lowered    loweredLimit
+
+	manual   bool // Native has set kgo.ManualFlushing
+	flushing atomic.Bool
+	flusher  sync.WaitGroup
 
 	mu struct {
 		sync.RWMutex
@@ -46,34 +51,34 @@ type sender struct {
 }
 
 func newSender(ctx context.Context, c *producerConfig, idempotent bool, limits *batchLimits, finish func(*kgo.Record, error)) (*sender, error) {
-	clock := &deliveryClock{}
 	options := append(c.kafkaOptions(idempotent), kgo.ProducerBatchMaxBytesFn(limits.of))
 	dial := c.secure.dialOptions(c.dialTimeout, c.retriesWithoutLimit(idempotent))
-	options = slices.Concat(options, c.native, c.secure.options, dial, []kgo.Opt{kgo.WithHooks(clock)})
+	options = slices.Concat(options, c.native, c.secure.options, dial)
 
-	kafka, err := c.newClient(options)
+	kafka, err := c.secure.newClient(options)
 	if err != nil {
 		return nil, err
 	}
-	clock.off = kafka.OptValue(kgo.StreamingCompression).(bool)
-	return &sender{batches: kafka, idempotent: idempotent, options: options, limits: limits, finish: finish, ctx: ctx}, nil
+	manual := kafka.OptValue(kgo.ManualFlushing).(bool)
+	return &sender{batches: kafka, idempotent: idempotent, manual: manual, options: options, limits: limits, finish: finish, ctx: ctx}, nil
 }
 
-func (c *producerConfig) newClient(options []kgo.Opt) (*kgo.Client, error) {
-	if c.transactionalID == "" {
-		return c.secure.newClient(options)
+// dispatch sends the lingering batches without waiting for them.
+func (o *sender) dispatch() {
+	if !o.manual {
+		_ = o.batches.Flush(canceledCtx)
+		return
 	}
 
-	dialer := &endingDialer{endings: &c.endings}
-	kafka, err := c.secure.newClient(slices.Concat(options, dialer.options()))
-	if err != nil {
-		return nil, err
+	// Under kgo.ManualFlushing, records are sent only while a Flush lasts.
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.ctx.Err() == nil && o.flushing.CompareAndSwap(false, true) {
+		o.flusher.Go(func() {
+			defer o.flushing.Store(false)
+			_ = o.batches.Flush(o.ctx) // its only error is that of ctx
+		})
 	}
-	if err := dialer.adopt(options, kafka.OptValue(kgo.DialTimeout).(time.Duration)); err != nil {
-		kafka.Close()
-		return nil, err
-	}
-	return kafka, nil
 }
 
 // batchSizes are the limits of a topic's batches in a sender's first and second client.
@@ -311,4 +316,5 @@ func (o *sender) close() {
 		kafka.Close()
 	}
 	o.awaitDrain(context.Background())
+	o.flusher.Wait()
 }

@@ -71,7 +71,7 @@ func (p *Producer) startEnding(previous *ending, end func(context.Context) error
 	return e
 }
 
-func (p *Producer) tryCommit(ctx context.Context) error {
+func (p *Producer) tryCommit(ctx context.Context, t *transaction) error {
 	requests := &p.config.endings.requests
 	requests.Store(0)
 	err := p.kafka.EndTransaction(ctx, kgo.TryCommit)
@@ -83,12 +83,17 @@ func (p *Producer) tryCommit(ctx context.Context) error {
 	}
 
 	// The rejection of a retry proves nothing: the producer may have been fenced after its first request succeeded.
-	code, hasCode := errors.AsType[*kerr.Error](err)
-	rejected := hasCode && !code.Retriable && code != kerr.UnknownServerError
-	if rejected && requests.Load() <= 1 {
+	t.inDoubt = !isRejection(err)
+	if !t.inDoubt && requests.Load() <= 1 {
 		return err
 	}
 	return unconfirmedCommit(err)
+}
+
+// isRejection reports whether the error of EndTransaction is the coordinator's final response, by kgo's rule.
+func isRejection(err error) bool {
+	code, hasCode := errors.AsType[*kerr.Error](err)
+	return hasCode && !code.Retriable && code != kerr.UnknownServerError && code != kerr.ConcurrentTransactions
 }
 
 func unconfirmedCommit(cause error) error {

@@ -1,14 +1,8 @@
 package client
 
 import (
-	"context"
-	"fmt"
-	"net"
-	"slices"
 	"sync/atomic"
 	"time"
-
-	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,45 +48,3 @@ func (c *producerConfig) transactionOptions() []kgo.Opt {
 		kgo.AlwaysRetryEOF(), // a proxy accepts and closes the connections of a broker that is down
 	}
 }
-
-// endingDialer keeps kgo retrying the end of a transaction. kgo asks any one broker for the
-// coordinator, and gives up if it cannot connect to that one, unless the error is temporary.
-type endingDialer struct {
-	endings *endingCounts
-	connect security.DialFunc // set by adopt, before the first request
-}
-
-// options replace the dialer or the TLS config of earlier options.
-func (d *endingDialer) options() []kgo.Opt {
-	return []kgo.Opt{kgo.DialTLSConfig(nil), kgo.Dialer(d.dial)}
-}
-
-// adopt takes the dialer that kgo derives from the replaced options.
-func (d *endingDialer) adopt(replaced []kgo.Opt, timeout time.Duration) error {
-	dialing := slices.DeleteFunc(slices.Clone(replaced), func(option kgo.Opt) bool { return !setsDialing(option) })
-
-	// A client without requests opens no connection.
-	holder, err := kgo.NewClient(append(dialing, kgo.DialTimeout(timeout), kgo.DisableClientMetrics())...)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrOption, err)
-	}
-	defer holder.Close()
-
-	d.connect = holder.OptValue(kgo.Dialer).(security.DialFunc)
-	return nil
-}
-
-func (d *endingDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := d.connect(ctx, network, address)
-	mayPass := err != nil && ctx.Err() == nil && !isRejectedLogin(err)
-	if mayPass && d.endings.running.Load() > 0 {
-		return nil, &net.OpError{Op: "dial", Net: network, Err: temporaryError(err.Error())}
-	}
-	return conn, err
-}
-
-// temporaryError has only the text of its cause, whose type kgo would recognize.
-type temporaryError string
-
-func (e temporaryError) Error() string { return string(e) }
-func (temporaryError) Temporary() bool { return true }

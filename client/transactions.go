@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,6 +31,12 @@ func Transactional(id string, timeout time.Duration) ProducerOption {
 // transaction is the state of one transaction, which lasts until the next Begin (invariant 7).
 // kgo forgets an end that has failed, and then reports success for a further one.
 type transaction struct {
+	// inDoubt means that kgo takes nothing but the commit again, because the coordinator has not
+	// responded to it. It belongs to the running ending.
+	inDoubt bool
+	// committedLate is set if Abort has repeated such a commit, and it has succeeded.
+	committedLate atomic.Bool
+
 	mu struct {
 		sync.Mutex
 		commit    *ending // nil until Commit asks the coordinator, which it does once
@@ -127,7 +134,7 @@ func (p *Producer) Commit(ctx context.Context) error {
 		return errAborted
 	case !commit.wait(ctx):
 		return unconfirmedCommit(ctx.Err())
-	case commit.err != nil:
+	case commit.err != nil && !t.committedLate.Load():
 		return commit.err
 	}
 
@@ -163,7 +170,7 @@ func (p *Producer) startCommit(t *transaction) *ending {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mu.commit == nil && t.mu.abort == nil {
-		t.mu.commit = p.startEnding(nil, p.tryCommit)
+		t.mu.commit = p.startEnding(nil, func(ctx context.Context) error { return p.tryCommit(ctx, t) })
 	}
 	return t.mu.commit
 }
@@ -172,9 +179,10 @@ func (p *Producer) startCommit(t *transaction) *ending {
 // read_committed consumers never see. Flush and Close no longer return their failures.
 // The abort goes on even if ctx has ended, and the next Begin waits for it.
 //
-// After a Commit that returned an error, Abort waits for the result of that commit. It returns
-// ErrCommitted if the commit succeeded, and ErrOutcomeUnknown if that is unknown. Begin may follow
-// either. Abort returns nil without a transaction, and after Commit has returned nil.
+// After a Commit that returned an error, Abort waits for the result of that commit. If the coordinator
+// has not responded to it, Abort repeats the commit, since an abort could not tell what became of it. It
+// returns ErrCommitted if the commit succeeded, and ErrOutcomeUnknown if that is unknown. Begin may
+// follow either. Abort returns nil without a transaction, and after Commit has returned nil.
 func (p *Producer) Abort(ctx context.Context) error {
 	t := p.transaction.Load()
 	if t == nil {
@@ -198,7 +206,7 @@ func (p *Producer) Abort(ctx context.Context) error {
 		switch {
 		case !commit.wait(ctx):
 			return unconfirmedCommit(ctx.Err())
-		case commit.err == nil:
+		case commit.err == nil, t.committedLate.Load():
 			return ErrCommitted
 		case errors.Is(commit.err, ErrOutcomeUnknown):
 			return commit.err
@@ -223,15 +231,24 @@ func (p *Producer) startAbort(t *transaction) (commit, abort *ending) {
 	}
 
 	if t.mu.abort == nil || t.mu.abort.failed() {
-		t.mu.abort = p.startEnding(t.mu.commit, p.tryAbort)
+		t.mu.abort = p.startEnding(t.mu.commit, func(ctx context.Context) error { return p.tryAbort(ctx, t) })
 	}
 	return t.mu.commit, t.mu.abort
 }
 
 // tryAbort also makes kgo ready for a new transaction after a commit that has failed.
-func (p *Producer) tryAbort(ctx context.Context) error {
+func (p *Producer) tryAbort(ctx context.Context, t *transaction) error {
 	if err := p.discardQueue(ctx); err != nil {
 		return err
+	}
+
+	if t.inDoubt {
+		err := p.kafka.EndTransaction(ctx, kgo.TryCommit)
+		t.inDoubt = err != nil && !isRejection(err)
+		t.committedLate.Store(err == nil)
+		if err == nil || t.inDoubt {
+			return translateError(err)
+		}
 	}
 	return translateError(p.kafka.EndTransaction(ctx, kgo.TryAbort))
 }

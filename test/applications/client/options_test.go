@@ -16,6 +16,8 @@ import (
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/support/fixture"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestAnExplicitPartitionOverridesARegisteredPartitioner(t *testing.T) {
@@ -192,4 +194,12 @@ func TestAConsumerNamesAWrongTopicOrPort(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "not a broker's") {
 		t.Errorf("NewConsumer returned %v", err)
 	}
+}
+
+func TestAProducerFlushesByItselfUnderManualFlushing(t *testing.T) {
+	e := startEmbedded(t, 1)
+	p := e.producer(client.Native(kgo.ManualFlushing()))
+	fixture.Check(t, p.Send(e.ctx, record("waited for")))
+	fixture.Check(t, p.SendAsync(e.ctx, record("flushed"), nil))
+	fixture.Check(t, p.Flush(e.ctx))
 }

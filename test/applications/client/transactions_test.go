@@ -109,3 +109,25 @@ func TestCloseEndsACommitWhoseOutcomeStaysUnknown(t *testing.T) {
 	wantError(t, p.Commit(e.ctx), client.ErrOutcomeUnknown, client.ErrClosed)
 	wantError(t, p.Abort(e.ctx), client.ErrOutcomeUnknown)
 }
+
+func TestAbortRepeatsACommitThatGotNoResponse(t *testing.T) {
+	e := startEmbedded(t, 1)
+	n := newNetwork(t)
+	p := e.producer(client.Transactional("id", 10*time.Second), client.RequestTimeout(time.Second), n.option())
+	fixture.Check(t, errors.Join(p.Begin(), p.Send(e.ctx, record("first"))))
+
+	// The request arrives on an open connection, and no later connection gets any response.
+	n.losesResponses.Store(true)
+	wantError(t, p.Commit(e.ctx), client.ErrOutcomeUnknown)
+	n.losesResponses.Store(false)
+
+	wantError(t, p.Abort(e.ctx), client.ErrCommitted)
+	fixture.Check(t, errors.Join(p.Begin(), p.Send(e.ctx, record("second")), p.Commit(e.ctx)))
+
+	_, stream := e.join(client.ConsumerProperties(map[string]string{"isolation.level": "read_committed"}))
+	for _, want := range []string{"first", "second"} {
+		m, err := stream.Next(e.ctx)
+		fixture.Check(t, err)
+		fixture.Equal(t, []string{string(m.Value)}, want)
+	}
+}
