@@ -154,7 +154,9 @@ func (b *Broker) readQuotas(ctx context.Context, users, clients, ips bool) ([]qu
 			return nil, err
 		}
 		for _, entry := range entries {
-			if q := quotaEntryOf(kind.part, entry); len(q.quotas) > 0 {
+			// A stored name that no response can carry must not keep the others from being listed.
+			fits := max(len(entry.Entity.Name), len(entry.Entity.Client.Name)) <= wire.MaxString
+			if q := quotaEntryOf(kind.part, entry); len(q.quotas) > 0 && fits {
 				all = append(all, q)
 			}
 		}

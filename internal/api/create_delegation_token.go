@@ -61,6 +61,8 @@ func handleCreateDelegationToken(b *Broker, q *Request) {
 		reply(wire.DelegationTokenAuthorizationFailed)
 	case slices.ContainsFunc(renewers, func(p string) bool { return !strings.HasPrefix(p, "User:") }):
 		reply(wire.InvalidPrincipalType)
+	case isLongPrincipal(owner), isLongPrincipal(requester), slices.ContainsFunc(renewers, isLongPrincipal):
+		reply(wire.InvalidRequest)
 	default:
 		b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) error {
 			t, err := tokens.Create(ctx, owner, requester, renewers, in.MaxLifetimeMillis)

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// Bodies up to inspectAbove are decoded without inspection.
+	// Bodies up to inspectAbove are decoded without inspection. None has room for a string that is too long.
 	inspectAbove = 16 << 10
 	// decodeSlack is how much a decoded request may exceed the memory that was
 	// charged for it, so that Expansion need not cover every unusual request.
@@ -26,7 +26,7 @@ func (q *Request) inspect(r kmsg.Request) (body []byte, ok bool) {
 	}
 	body, size, err := wire.Inspect(r, q.Body)
 	if err != nil {
-		q.malformed()
+		q.failDecoding(err)
 		return nil, false
 	}
 	if a := Lookup(r.Key()); size > a.Expansion*len(q.Body)+decodeSlack {

@@ -27,9 +27,17 @@ func (c *Conn) mayProlongTokens() bool {
 	return c.mayRequestTokens() && c.Groups() == nil
 }
 
+// splitPrincipal cuts a part that is too long, so that a stored token with one can still be listed and expired.
 func splitPrincipal(principal string) (kind, name string) {
 	kind, name, _ = strings.Cut(principal, ":")
-	return kind, name
+	return wire.Cut(kind), wire.Cut(name)
+}
+
+// isLongPrincipal reports whether splitPrincipal would cut. A certificate or an OAuth token can give
+// such a principal, and so can a request with a colon in the type.
+func isLongPrincipal(principal string) bool {
+	kind, name, _ := strings.Cut(principal, ":")
+	return max(len(kind), len(name)) > wire.MaxString
 }
 
 // withTokens runs work in the background if the client may use delegation tokens,

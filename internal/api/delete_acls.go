@@ -59,7 +59,10 @@ func handleDeleteACLs(b *Broker, q *Request) {
 			}
 			for _, deleted := range d.Deleted {
 				b.Log.Info("deleted ACL", aclAttributes(q, deleted)...)
+
+				// An ACL that was too long to be listed must still show as deleted.
 				p, e := deleted.Pattern, deleted.Entry
+				p.Name, e.Principal, e.Host = wire.Cut(p.Name), wire.Cut(e.Principal), wire.Cut(e.Host)
 				result.MatchingACLs = append(result.MatchingACLs, kmsg.DeleteACLsResponseResultMatchingACL{
 					ResourceType: kmsg.ACLResourceType(p.Resource), ResourceName: p.Name, ResourcePatternType: kmsg.ACLResourcePatternType(p.Type),
 					Principal: e.Principal, Host: e.Host, Operation: kmsg.ACLOperation(e.Operation), PermissionType: kmsg.ACLPermissionType(e.Permission),

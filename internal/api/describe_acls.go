@@ -48,6 +48,10 @@ func handleDescribeACLs(b *Broker, q *Request) {
 	r.ErrorMessage = new("")
 	var previous acl.Pattern
 	for _, found := range b.Authorizer.Policy().Find(filter) {
+		if found.TooLong() {
+			r.UnknownTags.Set(wire.OmittedACLsTag, nil)
+			continue
+		}
 		if p := found.Pattern; p != previous {
 			previous = p
 			r.Resources = append(r.Resources, kmsg.DescribeACLsResponseResource{

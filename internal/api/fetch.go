@@ -213,6 +213,12 @@ func (f *fetching) wellFormed(r wire.Reader) bool {
 
 	if flexible {
 		r.EachTag(func(tag uint32, value []byte) {
+			if tag == 0 && len(value) > wire.MaxString { // the cluster id, which only KRaft uses
+				id := wire.NewReader(value)
+				if id.NullableString(true); id.Err() != nil {
+					r.Fail()
+				}
+			}
 			if tag == 1 && v >= 15 {
 				state := wire.NewReader(value)
 				f.replica, f.brokerEpoch = state.Int32(), state.Int64()

@@ -31,11 +31,16 @@ func (b *Broker) handleLocal(ctx context.Context, r kmsg.Request, clientID strin
 		return nil, err
 	}
 
+	request, err := wire.Append(nil, r.AppendTo)
+	if err != nil {
+		return nil, err
+	}
+
 	// A wait is resumed here, because whatever ends it may hold the partition's locks.
 	finished, resumed := make(chan struct{}), make(chan func(*Request), 1)
 	q := &Request{
 		Header: wire.Header{Key: r.Key(), Version: r.GetVersion(), Flexible: r.IsFlexible(), ClientID: clientID},
-		Body:   r.AppendTo(nil), Received: b.Now(),
+		Body:   request, Received: b.Now(),
 		Conn:   &Conn{Listener: b.Config.Load().InterBrokerListener(), Done: make(chan struct{}), local: true},
 		Finish: func(*Request) { close(finished) },
 		Resume: func(_ *Request, f func(*Request)) { resumed <- f },

@@ -150,8 +150,9 @@ func (d *delayedProduce) nameLeaders(q *Request) {
 	for _, n := range endpoints.nodes {
 		r.Brokers = append(r.Brokers, kmsg.ProduceResponseBroker{NodeID: n.id, Host: n.at.Host, Port: n.at.Port, Rack: n.rack})
 	}
-	q.W.B = r.AppendTo(q.W.B[:d.start])
-	q.Done()
+	if q.W.B = q.W.B[:d.start]; q.encode(r) {
+		q.Done()
+	}
 }
 
 // syncPoll is how often a request that has timed out checks whether its fsyncs have ended.

@@ -42,7 +42,9 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 
 	r.ErrorCode, r.ErrorMessage, r.SessionLifetimeMillis = int16(a.Code), &a.Message, a.Lifetime.Milliseconds()
 	r.SASLAuthBytes = append(r.SASLAuthBytes, a.Token...)
-	q.write(r)
+	if !q.write(r) {
+		return
+	}
 	if a.Reason != nil {
 		b.afterFailure(q, func() { q.last(a.Reason) })
 		return

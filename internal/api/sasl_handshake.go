@@ -35,7 +35,9 @@ func handleSASLHandshake(b *Broker, q *Request) {
 	}
 	code, mechanisms, failure := q.Conn.SASL.Handshake(q.Version, in.Mechanism, b.Now())
 	r.ErrorCode, r.SupportedMechanisms = int16(code), mechanisms
-	q.write(r)
+	if !q.write(r) {
+		return
+	}
 	if failure != nil {
 		b.afterFailure(q, func() { q.last(failure) })
 		return

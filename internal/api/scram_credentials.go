@@ -42,7 +42,8 @@ func (b *Broker) scramUsers(ctx context.Context) ([]string, error) {
 	}
 	var users []string
 	for _, entry := range entries {
-		if e := entry.Entity; !e.Default && !e.HasClient {
+		// A longer name fits into no response, and into no login.
+		if e := entry.Entity; !e.Default && !e.HasClient && len(e.Name) <= wire.MaxString {
 			users = append(users, e.Name)
 		}
 	}

@@ -87,8 +87,7 @@ func (b *Broker) checkStreamsHeartbeat(q *Request, in *kmsg.StreamsGroupHeartbea
 			"Use of Kafka internal topics "+strings.Join(names, ",")+" in a Kafka Streams topology is prohibited.")
 	}
 	if names := those(func(name string) bool { return topicname.WhyInvalid(name) != "" }); len(names) > 0 {
-		list := strings.Join(names, ",")
-		return reject(wire.StreamsInvalidTopology, "Topic names "+list[:min(len(list), maxListedNames)]+" are not valid topic names.")
+		return reject(wire.StreamsInvalidTopology, "Topic names "+strings.Join(names, ",")+" are not valid topic names.")
 	}
 	for _, name := range topics {
 		if !b.allows(q, acl.Describe, acl.Topic, name) {
@@ -97,9 +96,6 @@ func (b *Broker) checkStreamsHeartbeat(q *Request, in *kmsg.StreamsGroupHeartbea
 	}
 	return nil
 }
-
-// maxListedNames bounds the bytes of topic names in a message. Java clients cannot read a string of 32 KiB.
-const maxListedNames = 4096
 
 // streamsProtocol is consumerProtocol for streams groups. No member may join while a broker is up
 // that could become its coordinator without serving it.

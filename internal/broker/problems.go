@@ -36,6 +36,7 @@ func (b *Broker) attachProblems(moves *balancer.Service, backups *backup.Service
 		Mirrors: b.mirrors, Voters: b.voters, Clock: b.clock, Backup: backups,
 		ControllerEpoch: b.controller.Epoch, Losses: b.member.Losses(),
 		Authorizer: b.authorizer, ReadsGroups: b.security.ReadsGroups, TopicsWhere: b.configs.TopicsWhere,
+		LongGroupKeys: b.groupConfigs.LongKeys,
 		Certificates: func() map[string][]*x509.Certificate {
 			byListener := b.security.Certificates()
 			if b.voters != nil {

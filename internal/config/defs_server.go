@@ -10,7 +10,7 @@ var serverDefinitions = []Definition{
 		"Unique id of this broker; -1 reads it from meta.properties or generates one."),
 	def("broker.id.generation.enable", TypeBoolean, "true", anything, Medium, ReadOnly,
 		"Whether a broker without an id may generate one in ZooKeeper."),
-	def("broker.rack", TypeString, null, anything, Medium, ReadOnly,
+	def("broker.rack", TypeString, null, fitsMessage, Medium, ReadOnly,
 		"Rack or zone of this broker, used for replica placement and follower fetching."),
 	def("connection.failed.authentication.delay.ms", TypeInt, "100", atLeast(0), Low, ReadOnly,
 		"Delay before a connection is closed after failed authentication."),

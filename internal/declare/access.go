@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/quotas"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,6 +39,9 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 	seeksRoles := len(s.Teams) > 0 && (policy.Prune || policy.FindLeftovers || dropsPrefix(s.Teams, current.defaults))
 	if len(s.ACLs)+len(s.Users) > 0 || seeksRoles {
 		current.acls, err = c.acls(ctx)
+		if errors.Is(err, wire.ErrOmittedACLs) && !policy.Prune && !seeksRoles {
+			err = nil // only what is added matters, and no file can add such an ACL
+		}
 		if errors.Is(err, kerr.SecurityDisabled) && len(s.ACLs) > 0 {
 			return &spec.Error{At: s.ACLs[0].At, Err: ErrNoAuthorizer}
 		}
@@ -123,9 +127,10 @@ func (c Cluster) credentials(ctx context.Context) (map[string]map[string]Login, 
 	return users, nil
 }
 
+// acls returns the others with wire.ErrOmittedACLs if some are too long to be listed.
 func (c Cluster) acls(ctx context.Context) (map[spec.Binding]bool, error) {
 	found, err := acls.Find(ctx, c.Kafka, acls.All())
-	if err != nil {
+	if err != nil && !errors.Is(err, wire.ErrOmittedACLs) {
 		return nil, fmt.Errorf("listing ACLs: %w", withRight(err, describesCluster))
 	}
 
@@ -137,7 +142,7 @@ func (c Cluster) acls(ctx context.Context) (map[spec.Binding]bool, error) {
 			Principal: e.Principal, Host: e.Host, Operation: kmsg.ACLOperation(e.Operation), Permission: kmsg.ACLPermissionType(e.Permission),
 		}] = true
 	}
-	return bindings, nil
+	return bindings, err
 }
 
 func toACL(b spec.Binding) acl.Binding {

@@ -46,6 +46,8 @@ type Broker struct {
 	ReadsGroups func() bool
 	// TopicsWhere returns the topics whose stored overrides match, among those that this broker follows.
 	TopicsWhere func(match func(overrides map[string]string) bool) []string
+	// LongGroupKeys returns, by group, the keys of the configs that no response can carry.
+	LongGroupKeys func() map[string][]string
 
 	Balancer *balancer.Service
 	Clock    *retention.Clock
@@ -101,6 +103,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("its defaults", b.checkDefaults)
 	s.Add("its security", b.checkSecurity)
 	s.Add("the ACLs for groups", b.checkGroupDenies)
+	s.Add("the length of configs and ACLs", b.checkLongValues)
 	s.Add("schema validation", b.checkValidation)
 	s.Add("the support for teams", b.checkTeamSupport)
 	s.Add("the topics of teams", b.checkTeamTopics)

@@ -49,6 +49,8 @@ var runbooks = []struct {
 	{symptom: "New records vanish within minutes", title: "Timestamps in the past", page: "docs/operate/daily/cleanup.md#timestamps-in-the-past"},
 	{symptom: "Old offsets or schemas vanish", title: "Internal topics", page: "docs/operate/daily/cleanup.md#internal-topics"},
 	{symptom: "A topic's configuration is invalid", title: "Suspended cleanup", page: "docs/zookeeper/stored-configuration.md#suspended-cleanup"},
+	{symptom: "A config cannot be described, or an ACL is not listed",
+		title: "Values that are too long", page: "docs/zookeeper/stored-configuration.md#values-that-are-too-long"},
 	{symptom: "You must put back a copy of a broker's disk", title: "A broker's disk from a copy", page: "docs/recover/restored-disk.md"},
 	{symptom: "The backup is behind or unreadable", title: "Backup", page: "docs/operate/copies/backup.md"},
 	{symptom: "A restore stops, or asks you to choose", title: "Choices during a restore", page: "docs/recover/restore.md"},

@@ -18,7 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// listACLs returns all ACLs of a cluster by their hash, which is what a link stores.
+// listACLs returns all ACLs of a cluster by their hash, which is what a link stores. It fails if one is too
+// long to be listed or copied, since that may be a Deny.
 func listACLs(ctx context.Context, send command.Sender) (plan.ACLs, error) {
 	response, err := send(ctx, &kmsg.DescribeACLsRequest{Version: 2, ResourceType: kmsg.ACLResourceTypeAny,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny,
@@ -27,8 +28,15 @@ func listACLs(ctx context.Context, send command.Sender) (plan.ACLs, error) {
 		return nil, err
 	}
 	described, all := response.(*kmsg.DescribeACLsResponse), plan.ACLs{}
+	if wire.OmitsACLs(described) {
+		return nil, wire.ErrOmittedACLs
+	}
+
 	for _, r := range described.Resources {
 		for _, a := range r.ACLs {
+			if max(len(r.ResourceName), len(a.Principal), len(a.Host)) > wire.MaxString { // from a release before 0.14.0
+				return nil, fmt.Errorf("the ACL for %.80q on %.80q has a name above %d bytes", a.Principal, r.ResourceName, wire.MaxString)
+			}
 			b := plan.ACL{ResourceType: r.ResourceType, ResourceName: r.ResourceName,
 				ResourcePatternType: r.ResourcePatternType, Principal: a.Principal, Host: a.Host,
 				Operation: a.Operation, PermissionType: a.PermissionType}

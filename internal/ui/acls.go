@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/sys/prose"
 
@@ -46,7 +47,7 @@ func getACLs(r *request) (any, error) {
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		err = operation.WithMessage(err, "The UI's principal lacks Describe on the cluster.")
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, wire.ErrOmittedACLs) { // the list of problems names those
 		return nil, err
 	}
 

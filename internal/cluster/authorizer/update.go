@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -28,6 +29,8 @@ func validate(b acl.Binding) error {
 		return InvalidError("An ACL cannot contain ANY or MATCH")
 	case p.Resource == acl.Cluster && p.Name != acl.ClusterName:
 		return InvalidError("The only valid name for the CLUSTER resource is " + acl.ClusterName)
+	case b.TooLong():
+		return InvalidError(fmt.Sprintf("The resource name, principal and host of an ACL can have at most %d bytes", wire.MaxString))
 	case p.Name == "":
 		return InvalidError("Invalid empty resource name")
 	case strings.Contains(p.Name, znode.ACLSlash):

@@ -15,6 +15,7 @@ type Groups struct {
 	w        *Watcher
 	defaults *config.Group
 	byID     sync.Map // *config.Group; only groups with overrides
+	longKeys sync.Map // []string; only groups that have some
 }
 
 // Groups reads the configs of all groups and keeps them current. Their defaults are
@@ -26,6 +27,12 @@ func (w *Watcher) Groups(ctx context.Context) (*Groups, error) {
 		return g, nil
 	}
 	return g, w.Subscribe(ctx, znode.GroupEntity, func(e znode.ConfigEntity, props map[string]string) {
+		if keys := c.LongGroupKeys(props); keys != nil {
+			g.longKeys.Store(e.Name, keys)
+		} else {
+			g.longKeys.Delete(e.Name)
+		}
+
 		if len(props) == 0 {
 			g.byID.Delete(e.Name)
 			return
@@ -55,6 +62,15 @@ func (g *Groups) Delays() map[string]time.Duration {
 		}
 	}
 	return delays
+}
+
+// LongKeys returns, by group, the keys of the configs that no response can carry.
+func (g *Groups) LongKeys() map[string][]string {
+	byGroup := map[string][]string{}
+	for id, keys := range g.longKeys.Range {
+		byGroup[id.(string)] = keys.([]string)
+	}
+	return byGroup
 }
 
 // Check returns an error if a group's config is unreadable and no earlier overrides are

@@ -116,8 +116,18 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return frame, err
 }
 
-func (c *conn) respond(h wire.Header, appendBody func([]byte) []byte) error {
-	frame := appendBody(wire.AppendResponseHeader(make([]byte, 4, 256), h))
+func (c *conn) respond(h wire.Header, r kmsg.Response) error {
+	frame, err := wire.AppendResponse(responseStart(h), r)
+	if err != nil {
+		return err
+	}
+	return c.writeFrame(frame)
+}
+
+// responseStart returns a response's header, after room for the length that writeFrame sets.
+func responseStart(h wire.Header) []byte { return wire.AppendResponseHeader(make([]byte, 4, 256), h) }
+
+func (c *conn) writeFrame(frame []byte) error {
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	_, err := c.Write(frame)
 	return err
@@ -144,7 +154,7 @@ func (c *conn) serveRequest(h wire.Header, body []byte) error {
 		return err
 	}
 	if h.Key == int16(kmsg.ApiVersions) {
-		return c.respond(h, c.apiVersions(h).AppendTo)
+		return c.respond(h, c.apiVersions(h))
 	}
 	in, err := decode(h, body)
 	if err != nil {
@@ -166,7 +176,7 @@ func (c *conn) serveRequest(h wire.Header, body []byte) error {
 		c.record(h, in, out)
 	}
 	out.SetVersion(h.Version)
-	return cmp.Or(failure, c.respond(h, out.AppendTo))
+	return cmp.Or(failure, c.respond(h, out))
 }
 
 func decode(h wire.Header, body []byte) (kmsg.Request, error) {

@@ -1,9 +1,6 @@
 package group
 
 import (
-	"math"
-	"slices"
-
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 )
@@ -73,16 +70,11 @@ func (m *Machine) checkMemory(g *group, j *joining) wire.Code {
 }
 
 // maxIDPrefix is the longest client id or instance id from which a member id can be generated.
-const maxIDPrefix = math.MaxInt16 - len("-00000000-0000-0000-0000-000000000000")
+const maxIDPrefix = wire.MaxString - len("-00000000-0000-0000-0000-000000000000")
 
-func isLonger(s *string, limit int) bool { return s != nil && len(*s) > limit }
-
-// hasOverlongString reports whether a JoinGroup request would put a string into the group's record that
-// its int16 length cannot describe. Flexible versions can carry such strings.
-func (j *joining) hasOverlongString() bool {
-	longPrefix := len(j.clientID) > maxIDPrefix || isLonger(j.InstanceID, maxIDPrefix)
-	longProtocol := slices.ContainsFunc(j.protocols, func(p protocol) bool { return len(p.name) > math.MaxInt16 })
-	return longPrefix || longProtocol || max(len(j.MemberID), len(j.ProtocolType)) > math.MaxInt16
+// hasLongIDPrefix reports whether a member id that is generated for a JoinGroup request could exceed wire.MaxString.
+func (j *joining) hasLongIDPrefix() bool {
+	return len(j.clientID) > maxIDPrefix || j.InstanceID != nil && len(*j.InstanceID) > maxIDPrefix
 }
 
 // batchOverhead bounds what a batch of one record takes beside the key and value.

@@ -184,7 +184,7 @@ type consumerValue struct {
 // A load logs and skips a record that it cannot decode. The second argument of Array is the minimum
 // size of an element in bytes, by which the reader rejects a count that the value cannot hold.
 func decodeConsumer(version int16, b []byte) (v consumerValue, err error) {
-	r := wire.NewReader(b)
+	r := wire.NewStoredReader(b)
 	if got := r.Int16(); r.Err() == nil && got != 0 {
 		return v, fmt.Errorf("%w: value version %d of a key of version %d", errForeign, got, version)
 	}
@@ -257,7 +257,7 @@ func readMember(r *wire.Reader, m *consumerMember) {
 		if tag != 0 || len(value) == 0 || int8(value[0]) <= 0 { // Kafka writes null as 0 in a tagged field
 			return
 		}
-		t := wire.NewReader(value[1:])
+		t := wire.NewStoredReader(value[1:])
 		c := &classicMember{sessionTimeout: t.Int32()}
 		for n := t.Array(true, 3); n > 0 && t.Err() == nil; n-- {
 			p := protocol{name: string(t.String(true))}

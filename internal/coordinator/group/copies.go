@@ -1,7 +1,6 @@
 package group
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -45,7 +44,7 @@ type OffsetEditor func(committed map[wire.TopicPartition]StoredOffset, hasMember
 // edit runs within this event, so no commit can come between the offsets that it sees and those it stores.
 func (m *Machine) EditOffsets(id string, edit OffsetEditor, from coordinator.Caller, now time.Time,
 	out *coordinator.Effects) {
-	if len(id) > math.MaxInt16 { // the limit of a record's key
+	if len(id) > wire.MaxString { // it comes from JSON, and must fit into a record's key
 		out.ReplyNow(from, wire.InvalidGroupID)
 		return
 	}

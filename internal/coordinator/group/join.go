@@ -1,7 +1,6 @@
 package group
 
 import (
-	"math"
 	"time"
 
 	"barnabas/internal/coordinator"
@@ -39,11 +38,11 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 	}
 
 	session := time.Duration(r.SessionTimeoutMillis) * time.Millisecond
-	if r.Group == "" || len(r.Group) > math.MaxInt16 {
+	if r.Group == "" {
 		j.reject(wire.InvalidGroupID)
 		return
 	}
-	if j.hasOverlongString() {
+	if j.hasLongIDPrefix() {
 		j.rejectAs("", wire.InvalidRequest)
 		return
 	}

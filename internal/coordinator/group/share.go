@@ -91,8 +91,6 @@ func (m *Machine) shareGroup(id string, create bool) (*shareGroup, *rejection) {
 		return nil, reject(wire.GroupIDNotFound, "Group %s is not a share group.", id)
 	case !create:
 		return nil, reject(wire.GroupIDNotFound, "Share group %s not found.", id)
-	case len(id) > math.MaxInt16:
-		return nil, reject(wire.InvalidGroupID, "The group id is too long.")
 	}
 	return &shareGroup{id: id, epoch: max(initialEpoch, m.deletedShareEpoch), members: map[string]*shareMember{}}, nil
 }

@@ -151,7 +151,7 @@ func (m *Machine) replayShare(k key, e coordinator.Entry) error {
 	if g == nil {
 		g = &shareGroup{id: k.group, members: map[string]*shareMember{}}
 	}
-	r := wire.NewReader(e.Value)
+	r := wire.NewStoredReader(e.Value)
 	if v := r.Int16(); v != 0 {
 		return fmt.Errorf("%w: value version %d of a key of version %d", errForeign, v, k.version)
 	}

@@ -3,7 +3,6 @@ package group
 import (
 	"bytes"
 	"cmp"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -99,11 +98,6 @@ func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) *rejection {
 		return invalid("MemberId can't be empty.")
 	case isBlank(&r.Group):
 		return invalid("GroupId can't be empty.")
-	case max(len(r.Group), len(r.MemberID)) > math.MaxInt16: // the limit of a record's key
-		return invalid("GroupId and MemberId can't be longer than %d bytes.", math.MaxInt16)
-	case longestProcessString(r) > math.MaxInt16: // Java clients could not read the responses that repeat it
-		return invalid("InstanceId, RackId, ProcessId, the host of UserEndpoint and ClientTags can't be longer than %d bytes.",
-			math.MaxInt16)
 	case isBlank(r.InstanceID):
 		return invalid("InstanceId can't be empty.")
 	case isBlank(r.RackID):
@@ -132,23 +126,6 @@ func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) *rejection {
 		return invalid("Topology can only be provided when (re-)joining.")
 	}
 	return nil
-}
-
-// longestProcessString returns the length of the longest string with which a member describes its process.
-func longestProcessString(r *kmsg.StreamsGroupHeartbeatRequest) int {
-	longest := 0
-	for _, s := range []*string{r.InstanceID, r.RackID, r.ProcessID} {
-		if s != nil {
-			longest = max(longest, len(*s))
-		}
-	}
-	if r.UserEndpoint != nil {
-		longest = max(longest, len(r.UserEndpoint.Host))
-	}
-	for _, tag := range r.ClientTags {
-		longest = max(longest, len(tag.Key), len(tag.Value))
-	}
-	return longest
 }
 
 func notStreamsGroup(id string) *rejection {

@@ -2,13 +2,9 @@ package group
 
 import (
 	"fmt"
-	"math"
-	"strings"
 	"testing"
 
 	"barnabas/internal/protocol/wire"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestStreamsEndpointsListARepeatedSourceOnce(t *testing.T) {
@@ -38,24 +34,4 @@ func TestStreamsInputPartitionsAreLimited(t *testing.T) {
 	b.expect("above the limit", join(), wire.StreamsInvalidTopology)
 	sub.SourceTopics = sub.SourceTopics[1:]
 	b.expect("at the limit", join(), wire.None)
-}
-
-func TestStreamsProcessStringsAreLimited(t *testing.T) {
-	type request = kmsg.StreamsGroupHeartbeatRequest
-	for field, set := range map[string]func(r *request, s string){
-		"instance":  func(r *request, s string) { r.InstanceID = &s },
-		"rack":      func(r *request, s string) { r.RackID = &s },
-		"process":   func(r *request, s string) { r.ProcessID = &s },
-		"host":      func(r *request, s string) { r.UserEndpoint.Host = s },
-		"tag key":   func(r *request, s string) { r.ClientTags[0].Key = s },
-		"tag value": func(r *request, s string) { r.ClientTags[0].Value = s },
-	} {
-		for length, want := range map[int]wire.Code{math.MaxInt16: wire.None, math.MaxInt16 + 1: wire.InvalidRequest} {
-			b := newBench(t, countingTopics(1))
-			r := (&worker{id: "a", process: "A", port: 80}).request()
-			r.ClientTags = make([]kmsg.StreamsGroupHeartbeatRequestClientTag, 1)
-			set(r, strings.Repeat("x", length))
-			b.expect(fmt.Sprint(field, " of ", length), wire.Code(b.heartbeat(r).Response.ErrorCode), want)
-		}
-	}
 }

@@ -107,7 +107,7 @@ func writeTags(w *wire.Writer, fields ...[]byte) {
 // readTags calls read with a reader of each tagged field. A truncated field fails r.
 func readTags(r *wire.Reader, read func(tag uint32, field *wire.Reader)) {
 	r.EachTag(func(tag uint32, value []byte) {
-		field := wire.NewReader(value)
+		field := wire.NewStoredReader(value)
 		read(tag, &field)
 		if field.Err() != nil {
 			r.Fail()
@@ -351,7 +351,7 @@ type streamsValue struct {
 // subtopologies that its tasks name are added to s.names. A load logs and skips a record
 // that it cannot decode.
 func (s *streamsGroup) decode(version int16, b []byte) (*streamsValue, error) {
-	reader := wire.NewReader(b)
+	reader := wire.NewStoredReader(b)
 	r := &reader
 	if got := r.Int16(); r.Err() == nil && got != 0 {
 		return nil, fmt.Errorf("%w: value version %d of a key of version %d", errForeign, got, version)

@@ -29,19 +29,8 @@ func (w *world) sendJoin(r *kmsg.JoinGroupRequest, clientID string) *kmsg.JoinGr
 	return w.Out.Replies[0].Response.(*kmsg.JoinGroupResponse)
 }
 
-// Flexible requests can carry longer strings than the int16 lengths of the records can describe.
+// Package wire bounds the strings of requests. These are derived from one, or come in another way.
 func TestStringsThatNoRecordCanHoldAreRejected(t *testing.T) {
-	type beat = kmsg.ConsumerGroupHeartbeatRequest
-	heartbeatWith := func(set func(*beat, string)) func(*world, string) wire.Code {
-		return func(w *world, s string) wire.Code {
-			r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-			r.Group, r.MemberID, r.RebalanceTimeoutMillis, r.SubscribedTopicNames = "g", "a", 1000, []string{"t"}
-			r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-			set(r, s)
-			w.Step(func() { w.M.ConsumerHeartbeat(r, "c", "/h", TopicView{}, client("c"), w.Now, &w.Out) })
-			return wire.Code(w.Out.Replies[0].Response.(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode)
-		}
-	}
 	type join = kmsg.JoinGroupRequest
 	joinWith := func(set func(*join, string)) func(*world, string) wire.Code {
 		return func(w *world, s string) wire.Code {
@@ -54,12 +43,6 @@ func TestStringsThatNoRecordCanHoldAreRejected(t *testing.T) {
 		r := staticJoin()
 		r.Version, r.InstanceID = 3, nil
 		return wire.Code(w.sendJoin(r, s).ErrorCode)
-	}
-	commit := func(w *world, group, metadata string) wire.Code {
-		w.M.c.MaxMetadata = 1 << 20
-		c := &Commit{Group: group, Generation: -1, Offsets: []CommitOffset{{Topic: "t", Metadata: metadata, Expire: -1}}}
-		w.Step(func() { w.M.Commit(c, client("c"), w.Now, &w.Out) })
-		return c.Offsets[0].Code
 	}
 	edit := func(w *world, group, metadata string) wire.Code {
 		w.M.c.MaxMetadata = 1 << 20
@@ -78,17 +61,8 @@ func TestStringsThatNoRecordCanHoldAreRejected(t *testing.T) {
 		want    wire.Code
 		send    func(*world, string) wire.Code
 	}{
-		{"heartbeat group", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.Group = s })},
-		{"heartbeat member", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.MemberID = s })},
-		{"heartbeat instance", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.InstanceID = &s })},
-		{"heartbeat rack", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.RackID = &s })},
-		{"join group", longest, wire.InvalidGroupID, joinWith(func(r *join, s string) { r.Group = s })},
 		{"join instance", longestPrefix, wire.InvalidRequest, joinWith(func(r *join, s string) { r.InstanceID = &s })},
-		{"join protocol type", longest, wire.InvalidRequest, joinWith(func(r *join, s string) { r.ProtocolType = s })},
-		{"join protocol", longest, wire.InvalidRequest, joinWith(func(r *join, s string) { r.Protocols[0].Name = s })},
 		{"join client", longestPrefix, wire.InvalidRequest, joinAsClient},
-		{"commit group", longest, wire.InvalidGroupID, func(w *world, s string) wire.Code { return commit(w, s, "") }},
-		{"commit metadata", longest, wire.OffsetMetadataTooLarge, func(w *world, s string) wire.Code { return commit(w, "g", s) }},
 		{"edit group", longest, wire.InvalidGroupID, func(w *world, s string) wire.Code { return edit(w, s, "") }},
 		{"edit metadata", longest, wire.OffsetMetadataTooLarge, func(w *world, s string) wire.Code { return edit(w, "g", s) }},
 	} {

@@ -150,8 +150,8 @@ func (m *Machine) apply(op *Op, now time.Time, out *coordinator.Effects) Result 
 	switch {
 	case op.Key.Partition < 0:
 		return Result{Code: wire.InvalidRequest, Message: "The partition id cannot be a negative number."}
-	case op.Key.Group == "" || len(op.Key.Group) > math.MaxInt16:
-		return Result{Code: wire.InvalidRequest, Message: "The group id is empty or too long."}
+	case op.Key.Group == "":
+		return Result{Code: wire.InvalidRequest, Message: "The group id is empty."}
 	case op.Kind == Initialize:
 		return initialize(op, s, now, out)
 	case op.Kind == Delete && s != nil && op.StateEpoch > 0 && op.StateEpoch < s.StateEpoch: // invariant 5

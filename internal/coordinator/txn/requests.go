@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -34,11 +33,6 @@ type Initialized struct {
 // r.Fresh is an unused producer id, or -1. If Init needs one and has none, it changes nothing and
 // responds with NeedsID, so that the caller asks again with one.
 func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	if len(r.TransactionalID) > math.MaxInt16 { // the limit of a record's key
-		out.ReplyNow(from, Initialized{Code: wire.InvalidRequest, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
-		return
-	}
-
 	t := m.ids[r.TransactionalID]
 	if t == nil {
 		t = &transaction{id: r.TransactionalID, lastEpoch: noEpoch, lastProducer: noProducer}

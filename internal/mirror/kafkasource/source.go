@@ -211,6 +211,9 @@ func (s *source) Configs(ctx context.Context, topics []string) (map[string]mirro
 	for _, r := range response.Resources {
 		if r.ErrorCode != 0 {
 			err = fmt.Errorf("DescribeConfigs: %w", sourceError(r.ErrorCode))
+			if wire.Code(r.ErrorCode) == wire.InvalidConfig && r.ErrorMessage != nil { // it names a value that is too long
+				err = fmt.Errorf("%w: %s", err, *r.ErrorMessage)
+			}
 			continue
 		}
 

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,7 +32,8 @@ func Only(b acl.Binding) acl.Filter {
 	}
 }
 
-// Find returns the ACLs that match a filter.
+// Find returns the ACLs that match a filter. If the broker has left some out, it returns the others
+// with wire.ErrOmittedACLs. A caller that copies or compares ACLs must then stop, since one may be a Deny.
 func Find(ctx context.Context, client kmsg.Requestor, f acl.Filter) (found []acl.Binding, err error) {
 	request := kmsg.DescribeACLsRequest{
 		ResourceType: kmsg.ACLResourceType(f.Resource), ResourceName: f.Name, ResourcePatternType: kmsg.ACLResourcePatternType(f.Type),
@@ -48,6 +50,9 @@ func Find(ctx context.Context, client kmsg.Requestor, f acl.Filter) (found []acl
 				Entry:   acl.Entry{Principal: e.Principal, Host: e.Host, Operation: acl.Operation(e.Operation), Permission: acl.Permission(e.PermissionType)},
 			})
 		}
+	}
+	if wire.OmitsACLs(response) {
+		return found, wire.ErrOmittedACLs
 	}
 	return found, operation.ResponseError(response.ErrorCode, response.ErrorMessage)
 }

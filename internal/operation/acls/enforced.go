@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"barnabas/internal/clientconn"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,7 +21,7 @@ func Enforced(ctx context.Context, client *kgo.Client) (bool, error) {
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return false, nil
-	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+	case errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, wire.ErrOmittedACLs):
 		return true, nil
 	}
 	return err == nil, err

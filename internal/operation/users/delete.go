@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,7 +24,8 @@ type Deletion struct {
 	Mechanisms []string
 	ACLs       []acl.Binding
 
-	revocation *Revocation // nil if the user keeps a password
+	revocation  *Revocation // nil if the user keeps a password
+	hasUnlisted bool        // some of its ACLs are too long to be listed, and the filter removes them too
 }
 
 // PlanDeletion rejects a user that does not exist, and those of invariant 2.
@@ -43,7 +45,8 @@ func PlanDeletion(ctx context.Context, client *kgo.Client, caller Caller, name s
 		d.ACLs, err = clientconn.Ask(ctx, client, func(ctx context.Context) ([]acl.Binding, error) {
 			return acls.Find(ctx, client, aclsOf(name, acl.Allow))
 		})
-		if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
+		d.hasUnlisted = errors.Is(err, wire.ErrOmittedACLs)
+		if err != nil && !d.hasUnlisted && !errors.Is(err, kerr.SecurityDisabled) {
 			return nil, err
 		}
 	}
@@ -60,7 +63,7 @@ func (d *Deletion) OnlyPassword(mechanism string) error {
 		d.revocation = nil
 	}
 	d.Mechanisms = []string{mechanism}
-	d.ACLs = nil
+	d.ACLs, d.hasUnlisted = nil, false
 	return nil
 }
 
@@ -71,7 +74,7 @@ func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revok
 		return revoked, err
 	}
 
-	if len(d.ACLs) > 0 {
+	if len(d.ACLs) > 0 || d.hasUnlisted {
 		// Any broker would do, but this one is known not to hang.
 		d.ACLs, err = acls.Delete(ctx, controller, []acl.Filter{aclsOf(d.Name, acl.Allow)})
 		if err != nil {

@@ -188,6 +188,9 @@ func (c *Conn) exchange(ctx context.Context, build builder, read func([]byte) er
 			return err
 		}
 		body, err := c.send(ctx, h, appendBody)
+		if errors.Is(err, wire.ErrLongString) {
+			return err // nothing was sent, so the peer has not failed
+		}
 		if err == nil {
 			if err = read(body); err != nil {
 				err = fmt.Errorf("%w: %w", ErrBadResponse, err)
@@ -318,8 +321,12 @@ func (c *Conn) connect(ctx context.Context) error {
 	return nil
 }
 
-// encode puts the next request into c.out.
-func (c *Conn) encode(h wire.Header, appendBody func([]byte) []byte) {
+// encode puts the next request into c.out. Its error is wire.ErrLongString.
+func (c *Conn) encode(h wire.Header, appendBody func([]byte) []byte) (err error) {
+	if len(c.o.ClientID) > wire.MaxString {
+		return fmt.Errorf("the client id: %w", wire.ErrLongString)
+	}
+
 	c.lastID++
 	w := wire.Writer{B: append(c.out[:0], 0, 0, 0, 0)}
 	w.Int16(h.Key)
@@ -329,13 +336,19 @@ func (c *Conn) encode(h wire.Header, appendBody func([]byte) []byte) {
 		w.String(false, c.o.ClientID)
 		w.Tags(h.Flexible)
 	}
-	c.out = appendBody(w.B)
+	if c.out, err = wire.Append(w.B, appendBody); err != nil {
+		return fmt.Errorf("the %s request was not sent: %w", kmsg.NameForKey(h.Key), err)
+	}
 	binary.BigEndian.PutUint32(c.out, uint32(len(c.out)-4))
+	return nil
 }
 
 // send writes a request and returns the response body, which aliases c.in.
 func (c *Conn) send(ctx context.Context, h wire.Header, appendBody func([]byte) []byte) ([]byte, error) {
-	c.encode(h, appendBody)
+	if err := c.encode(h, appendBody); err != nil {
+		return nil, err
+	}
+
 	// Set the deadline first, so that cancellation can override it.
 	if err := c.nc.SetDeadline(time.Now().Add(c.o.Timeout)); err != nil {
 		return nil, err

@@ -62,7 +62,11 @@ func (p *Pipeline) Send(appendBody func([]byte) []byte) {
 		p.progress = time.Now()
 	}
 	p.c.unanswered++
-	p.c.encode(p.header, appendBody)
+	if err := p.c.encode(p.header, appendBody); err != nil {
+		p.nc.Close()
+		return
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.unsent = append(p.mu.unsent, p.c.out...)

@@ -8,6 +8,9 @@
 // Message bodies that are not on a hot path are decoded by
 // github.com/twmb/franz-go/pkg/kmsg; this package only parses their header.
 //
+// No string in a message exceeds [MaxString]. A Reader and [Inspect] reject a longer one, so that
+// no handler needs a check of its own, and [AppendResponse] makes a response fit.
+//
 // Everything on the wire is big-endian. "Flexible" versions are those of KIP-482:
 // compact lengths (unsigned varint of length+1, 0 for null) and tagged fields.
 package wire

@@ -17,7 +17,7 @@ const (
 
 // Inspect walks a request body without decoding it, and estimates the bytes that
 // decoding it into r would allocate. It returns the body to decode, which is a
-// copy if excess tagged fields were dropped. The error is ErrMalformed.
+// copy if excess tagged fields were dropped. The error is ErrMalformed or ErrLongString.
 func Inspect(r kmsg.Request, body []byte) (trimmed []byte, decodedSize int, err error) {
 	in := inspector{r: NewReader(body), body: body, flexible: r.IsFlexible()}
 	in.walk(layoutOf(r.Key(), r.GetVersion()))

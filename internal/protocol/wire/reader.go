@@ -13,14 +13,19 @@ var ErrMalformed = errors.New("malformed frame")
 // frame. After the first error each further read returns zero values; check
 // Err once at the end.
 type Reader struct {
-	b   []byte
-	err error
+	b      []byte
+	err    error
+	stored bool // strings may exceed MaxString
 }
 
-// NewReader returns a cursor at the start of b.
+// NewReader returns a cursor at the start of b. It rejects a string above MaxString.
 func NewReader(b []byte) Reader { return Reader{b: b} }
 
-// Err returns ErrMalformed if any read has failed.
+// NewStoredReader is NewReader for a record of the broker's own, in which releases before 0.14.0
+// have stored strings of any length.
+func NewStoredReader(b []byte) Reader { return Reader{b: b, stored: true} }
+
+// Err returns ErrMalformed or ErrLongString if any read has failed.
 func (r *Reader) Err() error { return r.err }
 
 // Rest returns the bytes that are not read yet.
@@ -28,7 +33,9 @@ func (r *Reader) Rest() []byte { return r.b }
 
 // Fail marks the frame as malformed, for callers that find an invalid value.
 func (r *Reader) Fail() {
-	r.err = ErrMalformed
+	if r.err == nil {
+		r.err = ErrMalformed
+	}
 	r.b = nil
 }
 
@@ -112,6 +119,10 @@ func (r *Reader) length(flexible bool, narrow bool) int {
 func (r *Reader) NullableString(flexible bool) []byte {
 	n := r.length(flexible, true)
 	if n == -1 || r.err != nil {
+		return nil
+	}
+	if n > MaxString && n <= len(r.b) && !r.stored {
+		r.b, r.err = nil, ErrLongString
 		return nil
 	}
 	if p := r.Take(n); p != nil {

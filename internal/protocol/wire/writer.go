@@ -56,6 +56,15 @@ func (w *Writer) NullableString(flexible bool, s *string) {
 	w.String(flexible, *s)
 }
 
+// Message appends an error message, which it cuts to fit. An empty one is null.
+func (w *Writer) Message(flexible bool, s string) {
+	if s == "" {
+		w.stringLength(flexible, -1)
+		return
+	}
+	w.String(flexible, Cut(s))
+}
+
 // StringBytes appends bytes as a string that is not null.
 func (w *Writer) StringBytes(flexible bool, s []byte) {
 	w.stringLength(flexible, len(s))

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/clients"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
 )
@@ -88,7 +89,7 @@ func addACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 	if c.DryRun() {
 		// The request fails without a broker or an authorizer, as the real one would.
 		for p := range selection {
-			if _, err := store.find(c.Context, aclFilter(p)); err != nil {
+			if _, err := store.find(c.Context, aclFilter(p)); err != nil && !errors.Is(err, wire.ErrOmittedACLs) {
 				return nil, err
 			}
 		}
@@ -133,7 +134,7 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 		warnOfConnected(c, store, filters)
 		if c.DryRun() {
 			for _, f := range filters {
-				matching, err := store.find(c.Context, f)
+				matching, err := findListable(c, store, f)
 				if err != nil {
 					return nil, err
 				}
@@ -213,7 +214,7 @@ func listACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 			if principal != "" {
 				f.Principal = &principal
 			}
-			bindings, err := store.find(c.Context, f)
+			bindings, err := findListable(c, store, f)
 			if err != nil {
 				return nil, err
 			}
@@ -232,6 +233,17 @@ func listACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 		}
 	}
 	return all, nil
+}
+
+// findListable warns of ACLs that the broker has left out. With --json it fails instead, because a
+// program would take the document for all ACLs.
+func findListable(c *cli.Call, store aclStore, f acl.Filter) ([]acl.Binding, error) {
+	found, err := store.find(c.Context, f)
+	if errors.Is(err, wire.ErrOmittedACLs) && !c.JSON {
+		fmt.Fprintf(c.Err, "Warning: %v.\n", err)
+		return found, nil
+	}
+	return found, err
 }
 
 func aclFilter(p acl.Pattern) acl.Filter {

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -14,6 +15,7 @@ import (
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -144,6 +146,9 @@ type alteration struct {
 func planAlterations(c *cli.Call, client *kgo.Client, list []entity, change Change) (plan []alteration, err error) {
 	var removed []string
 	for e, result := range fetchConfigs(c, client, list) {
+		if errors.Is(result.err, kerr.InvalidConfig) {
+			result = fetchAroundLongValues(c, client, e, change)
+		}
 		if result.err != nil {
 			return nil, result.err
 		}

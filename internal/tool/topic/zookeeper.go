@@ -158,6 +158,9 @@ func writeTopic(ctx context.Context, zk *zookeeper.Client, name string, lists []
 		t.Partitions[int32(i)] = znode.Assignment{Replicas: list}
 	}
 	maps.DeleteFunc(values, config.IsFixedTopicDefault)
+	if err := zkadmin.CheckLengths(znode.TopicConfig(name), values); err != nil {
+		return err
+	}
 	if err := zkadmin.WriteNode(ctx, zk, znode.TopicConfig(name).Path(), znode.EncodeConfig(values)); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 
 	"barnabas/internal/operation/users"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -77,6 +78,10 @@ func (u *usersCall) readAccess() (map[string][]acl.Binding, error) {
 	if errors.Is(err, kerr.SecurityDisabled) {
 		u.Warnf("the cluster has no authorizer, so every user may do everything.")
 		return nil, nil
+	}
+	if errors.Is(err, wire.ErrOmittedACLs) {
+		u.Warnf("%v.", err)
+		return access, nil
 	}
 	return access, err
 }

@@ -1,11 +1,14 @@
 package zkadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -52,7 +55,7 @@ func configOf(data []byte, err error) (map[string]string, error) {
 
 // WriteConfig writes an entity's configuration and tells every broker.
 func WriteConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity, props map[string]string, validateOnly bool) error {
-	if err := validateConfig(e, props); err != nil {
+	if err := cmp.Or(validateConfig(e, props), CheckLengths(e, props)); err != nil {
 		return err
 	}
 	if e.Type == znode.TopicEntity && props["cleanup.policy"] != "compact" {
@@ -71,6 +74,20 @@ func WriteConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity
 	}
 	_, _, err := zk.CreateRecursive(ctx, znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(e), zookeeper.PersistentSequential)
 	return err
+}
+
+// CheckLengths rejects what no broker could describe. Requests are bounded when they are decoded, but a write
+// to ZooKeeper is not. A password may be longer, since no response has it.
+func CheckLengths(e znode.ConfigEntity, props map[string]string) error {
+	if max(len(e.Name), len(e.Client.Name)) > wire.MaxString {
+		return fmt.Errorf("the entity's name is too long: Kafka's protocol carries at most %d bytes", wire.MaxString)
+	}
+	for key, value := range props {
+		if len(key) > wire.MaxString || len(value) > wire.MaxString && !config.IsPassword(key) {
+			return fmt.Errorf("the config %.80s is too long: Kafka's protocol carries at most %d bytes", key, wire.MaxString)
+		}
+	}
+	return nil
 }
 
 func validateConfig(e znode.ConfigEntity, props map[string]string) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestWhatNoZnodeCanHoldIsRejectedWithItsCause(t *testing.T) {
@@ -32,8 +33,12 @@ func TestWhatNoZnodeCanHoldIsRejectedWithItsCause(t *testing.T) {
 	fixture.Contains(t, fmt.Sprint(err), "4200 topics", "name fewer topics")
 	fixture.Lacks(t, string(c.Znode("/config/brokers/2")), mover.CordonKey)
 
-	replicas := strings.Repeat("1000000000:1000000000,", 50_000) + "0:1"
-	err = client.SetConfig(ctx, mover.TopicResource("t"), map[string]string{"leader.replication.throttled.replicas": replicas})
+	// A broker stores keys that it does not know. Each value fits into a request, and together they exceed the znode.
+	padding := map[string]string{}
+	for i := range 40 {
+		padding[fmt.Sprint("padding", i)] = strings.Repeat("x", 30_000)
+	}
+	err = client.SetConfig(ctx, mover.Resource{Type: kmsg.ConfigResourceTypeBroker}, padding)
 	fixture.Contains(t, fmt.Sprint(err), cause)
 
 	c.Fails("topics create --topic huge --partitions 100000 --replication-factor 1", cause, "topic 'huge'")
