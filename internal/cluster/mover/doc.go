@@ -19,4 +19,5 @@
 //     [Mover.Busy] reads less, and only delays the next snapshot.
 //  8. A replica is small only while the latest snapshot has its leader's log, and that is small for the
 //     current throttle. Any other counts against its brokers' limits, whatever it was when its move started.
+//  9. A move starts only if its topic's lists of throttled replicas have room for it within wire.MaxString.
 package mover

@@ -353,7 +353,7 @@ func whyNotYet(c *balance.Cluster, p *balance.Partition, move balance.Move) stri
 }
 
 // admit takes from the plan the moves that can start now, and drops the stale ones.
-func (m *Mover) admit(now time.Time, c *balance.Cluster, defaults rates, progress *Progress) (moves []balance.Move) {
+func (m *Mover) admit(now time.Time, c *balance.Cluster, defaults rates, room listRoom, progress *Progress) (moves []balance.Move) {
 	pace := newPace(c, defaults)
 	for _, f := range m.flights {
 		pace.add(f.Move) // empty for a log move
@@ -377,7 +377,7 @@ func (m *Mover) admit(now time.Time, c *balance.Cluster, defaults rates, progres
 			progress.wait("%s cannot move yet: %s", tp, why)
 			return false
 		}
-		if !pace.allows(p, adding) {
+		if !pace.allows(p, adding) || !room.take(move, progress) {
 			return false
 		}
 		pace.add(move)
@@ -389,7 +389,7 @@ func (m *Mover) admit(now time.Time, c *balance.Cluster, defaults rates, progres
 }
 
 // admitLogs is admit for log moves.
-func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.LogMove) {
+func (m *Mover) admitLogs(now time.Time, c *balance.Cluster, room listRoom, progress *Progress) (moves []balance.LogMove) {
 	busy := map[int32]int{}
 	for key := range m.flights {
 		busy[key.broker]++
@@ -412,7 +412,7 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 			return true
 		}
 
-		if busy[move.Broker] >= most {
+		if busy[move.Broker] >= most || !room.take(f.Move, progress) {
 			return false
 		}
 		busy[move.Broker]++
@@ -423,22 +423,33 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 	return moves
 }
 
+// running returns the moves of the flights, in order.
+func (m *Mover) running() (moves []balance.Move) {
+	for _, f := range m.ordered() {
+		moves = append(moves, f.Move)
+	}
+	return moves
+}
+
 // start begins as many moves as pacing allows, and updates the throttles.
 func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, rate int64, p *Progress) error {
+	var room listRoom
+	if len(m.plan.Moves)+len(m.plan.LogMoves) > 0 {
+		var err error
+		if room, err = m.throttles.room(ctx, m.running()); err != nil {
+			return fmt.Errorf("reading the throttled replicas: %w", err)
+		}
+	}
+
 	var moves []balance.Move
 	if len(m.plan.Moves) > 0 {
 		defaults, err := m.throttles.defaultRates(ctx, rate)
 		if err != nil {
 			return fmt.Errorf("reading throttles: %w", err)
 		}
-		moves = m.admit(now, c, defaults, p)
+		moves = m.admit(now, c, defaults, room, p)
 	}
-	logMoves := m.admitLogs(now, c)
-
-	var throttled []balance.Move
-	for _, f := range m.ordered() {
-		throttled = append(throttled, f.Move)
-	}
+	logMoves := m.admitLogs(now, c, room, p)
 
 	// The throttles are set before any move starts, or it would copy at full speed meanwhile (invariant 4).
 	if len(m.flights) > 0 {
@@ -446,7 +457,7 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 			return fmt.Errorf("setting the throttle: %w", err)
 		}
 	}
-	if err := m.throttles.setLists(ctx, c, throttled); err != nil {
+	if err := m.throttles.setLists(ctx, c, m.running()); err != nil {
 		return fmt.Errorf("setting the throttled replicas: %w", err)
 	}
 

@@ -81,6 +81,8 @@ type throttles struct {
 	topics  map[string]lists
 	rate    int64             // in effect; 0 for none, -1 if unknown
 	written map[string]string // rates by key; a broker may describe them late
+
+	operatorBytes map[string]int // by topic: the length of the operator's entries in its longer list, when last read
 }
 
 // load finds the throttles of a predecessor, and returns the partitions that they name.
@@ -97,8 +99,10 @@ func (t *throttles) load(ctx context.Context, c *balance.Cluster) (map[wire.Topi
 	}
 
 	t.topics, t.written = map[string]lists{}, map[string]string{}
+	t.operatorBytes = map[string]int{}
 	named := map[wire.TopicPartition]bool{}
 	for r, props := range configs {
+		t.noteOperatorLists(r.Name, props)
 		var l lists
 		for i, key := range listKeys {
 			_, l[i] = splitList(props[key])
@@ -215,7 +219,7 @@ func (t *throttles) setLists(ctx context.Context, c *balance.Cluster, moves []ba
 		}
 		for i, brokers := range [][]int32{senders, adding} {
 			for _, id := range brokers {
-				l[i] = append(l[i], fmt.Sprint(m.Partition, ":", id))
+				l[i] = append(l[i], listEntry(m.Partition, id))
 			}
 		}
 		want[m.Topic] = l
@@ -226,14 +230,17 @@ func (t *throttles) setLists(ctx context.Context, c *balance.Cluster, moves []ba
 	changed := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(topic string) bool { return want[topic].equal(t.topics[topic]) })
 
 	for topics := range slices.Chunk(changed, listsAtOnce) {
-		errs := make([]error, len(topics))
+		read, errs := make([]map[string]string, len(topics)), make([]error, len(topics))
 		var writing sync.WaitGroup
 		for i, topic := range topics {
-			writing.Go(func() { errs[i] = t.writeLists(ctx, topic, want[topic]) })
+			writing.Go(func() { read[i], errs[i] = t.writeLists(ctx, topic, want[topic]) })
 		}
 		writing.Wait()
 
 		for i, topic := range topics {
+			if read[i] != nil {
+				t.noteOperatorLists(topic, read[i])
+			}
 			switch {
 			case errs[i] != nil: // the write may still have taken effect, so the lists are unknown
 				t.topics[topic] = lists{{listBegin}}
@@ -250,17 +257,26 @@ func (t *throttles) setLists(ctx context.Context, c *balance.Cluster, moves []ba
 	return nil
 }
 
-// writeLists replaces our entries in the lists of a topic. It is safe for concurrent use.
-func (t *throttles) writeLists(ctx context.Context, topic string, ours lists) error {
+// writeLists replaces our entries in the lists of a topic, and returns the lists that it has read. It is safe for concurrent use.
+func (t *throttles) writeLists(ctx context.Context, topic string, ours lists) (read map[string]string, err error) {
 	r := TopicResource(topic)
 	configs, err := t.backend.Configs(ctx, []Resource{r}, listKeys)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
+	read = configs[r]
 	changes := map[string]string{}
 	for i, key := range listKeys {
-		changes[key] = joinList(configs[r][key], ours[i])
+		if read[key] == unreadableList && len(ours[i]) == 0 {
+			return read, nil // a write would drop the operator's entries (invariant 3)
+		}
+
+		// The operator's entries have grown since the moves were admitted. Their flights expire, and then wait for room.
+		changes[key] = joinList(read[key], ours[i])
+		if read[key] == unreadableList || len(changes[key]) > max(wire.MaxString, len(read[key])) {
+			return read, fmt.Errorf("%s of %s has no room for the moves; delete or shorten it", key, topic)
+		}
 	}
-	return t.backend.SetConfig(ctx, r, changes)
+	return read, t.backend.SetConfig(ctx, r, changes)
 }

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
@@ -259,8 +260,8 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 	if rate >= 0 {
 		for _, topic := range cli.SortedKeys(leaders) {
 			configs := []kadm.AlterConfig{
-				{Op: kadm.SetConfig, Name: topicThrottles[0], Value: kadm.StringPtr(strings.Join(leaders[topic], ","))},
-				{Op: kadm.SetConfig, Name: topicThrottles[1], Value: kadm.StringPtr(strings.Join(followers[topic], ","))},
+				{Op: kadm.SetConfig, Name: topicThrottles[0], Value: throttleList(c, topic, "leader", leaders[topic])},
+				{Op: kadm.SetConfig, Name: topicThrottles[1], Value: throttleList(c, topic, "follower", followers[topic])},
 			}
 			if err := altered(admin.AlterTopicConfigs(c.Context, configs, topic)); err != nil {
 				return err
@@ -290,6 +291,19 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 		fmt.Fprintf(c.Out, "The replica-alter-dir throttle limit was set to %d B/s\n", dirs)
 	}
 	return nil
+}
+
+// throttleList returns the value of a topic's throttled replicas. A list that no request can carry becomes "*".
+// That delays only replicas that are out of sync, like a list, and clearThrottles removes either.
+func throttleList(c *cli.Call, topic, side string, replicas []string) *string {
+	list := strings.Join(replicas, ",")
+	if len(list) <= wire.MaxString {
+		return &list
+	}
+
+	fmt.Fprintf(c.Err, "Warning: the %d throttled %ss of %s do not fit into a config, so the throttle covers all of its partitions. "+
+		"Writes to those that do not move count against the rate too.\n", len(replicas), side, topic)
+	return new("*")
 }
 
 // setRate sets a throttle of brokers, unless it is negative.
