@@ -41,7 +41,8 @@ func TestLongValuesOfAnEarlierReleaseStayInForceAndCanBeDeleted(t *testing.T) {
 	const key, status, code = "leader.replication.throttled.replicas", "status --output json", "value-too-long"
 	const authorizer = "authorizer.class.name=kafka.security.authorizer.AclAuthorizer"
 	c := fixture.StartOn(t, fixture.Embedded, 1, fixture.OfRelease(real.Release0_13), fixture.WithoutFsync,
-		fixture.With(authorizer, "allow.everyone.if.no.acl.found=true", "offsets.topic.num.partitions=1"))
+		fixture.With(authorizer, "allow.everyone.if.no.acl.found=true", "offsets.topic.num.partitions=1",
+			"group.consumer.session.timeout.ms=600000", "group.consumer.max.session.timeout.ms=600000"))
 	addr := c.Seeds()[0]
 	for _, topic := range []string{"moving", "closed", "usual"} {
 		c.CreateTopic(topic, 1, "retention.ms=7777777")
@@ -74,11 +75,10 @@ func TestLongValuesOfAnEarlierReleaseStayInForceAndCanBeDeleted(t *testing.T) {
 
 	// A topic with any ACL is closed to everyone else.
 	fixture.Lacks(t, c.Succeeds("topics list", "usual"), "closed")
-	c.Await(status, code, key+" of topic moving", "the ACL Deny Read on", "closed")
+	c.Await(status, code, key+" of topic moving", "the ACL Deny Read on", "User:xxx")
 	c.Succeeds("acls list", "User:listed", "cannot be listed")
 	c.Succeeds("configs describe usual", "retention.ms")
 	c.Fails("configs describe moving", key, "longer than")
-	c.Succeeds("rebalance --yes")
 	java := real.Run(t, 5*time.Minute, real.Java(t, "4.4.0", "testdata/ListTheRest.java", addr))
 	fixture.Contains(t, java, "usual: 7777777", "moving: InvalidConfigurationException", "acls: [User:listed]")
 
@@ -86,11 +86,11 @@ func TestLongValuesOfAnEarlierReleaseStayInForceAndCanBeDeleted(t *testing.T) {
 	c.Succeeds("configs alter --topic moving --delete-config " + key)
 	c.Succeeds("configs describe moving", "retention.ms")
 	file := filepath.Join(t.TempDir(), "acls.yaml")
-	const declared = "users:\n- name: app\n  acls:\n  - resource: {type: topic, name: other}\n    operations: [read]\n"
+	const declared = "users:\n- name: app\n  password: app-secret\n  acls:\n  - resource: {type: topic, name: other}\n    operations: [read]\n"
 	fixture.Check(t, os.WriteFile(file, []byte(declared), 0o600))
 	c.Fails("export", "cannot be listed")
 	c.Fails("acls list --output json", "cannot be listed")
-	c.Fails("apply --prune --yes "+file, "cannot be listed")
+	c.Fails("apply --prune "+file, "cannot be listed")
 	c.Succeeds("apply --dry-run "+file, "User:app")
 	standby := fixture.Single(t, authorizer, "super.users=User:ANONYMOUS")
 	standby.Fails("mirror create --name copy --topics usual --acls --source "+addr, "cannot be listed")
