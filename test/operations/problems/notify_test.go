@@ -209,8 +209,9 @@ func TestTheClusterOfInitPostsWithoutItsSenderAndWithoutAQuorum(t *testing.T) {
 	c.Node(2).Stop()
 	r.await("began broker-down node 2", "began quorum-unavailable cluster")
 
-	c.Node(3).Stop()
-	c.Start(c.Nodes...)
+	// At this speed, a node that starts a second after the others is minutes late. So the simulation restarts all.
+	awaitCopies(t, "broker-down node 2", c.Node(3))
+	c.Start(c.Node(1), c.Node(2))
 	r.await("ended broker-down node 1", "ended broker-down node 2", "ended quorum-unavailable cluster")
 	for _, post := range []string{greeting, "began broker-down node 1", "ended broker-down node 1"} {
 		r.checkOnce(post)
