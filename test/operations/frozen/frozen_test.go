@@ -40,7 +40,7 @@ func TestEveryReaderEndsInTimeBesideAFrozenNode(t *testing.T) {
 			frozen := c.Node(id)
 			frozen.Freeze()
 			defer frozen.Thaw()
-			name := regexp.MustCompile(fmt.Sprintf(`(?i)broker %d\b|%s`, id, regexp.QuoteMeta("at "+frozen.Addr)))
+			name := regexp.MustCompile(fmt.Sprintf(`(?i)broker %d\b|brokers \[%d\]|%s`, id, id, regexp.QuoteMeta("at "+frozen.Addr)))
 			for i, o := range runAtOnce(readers) {
 				// A hundred readers at once wait for the CPU, all the more on a busy machine. The healthy round shows for how long.
 				limit := 15*time.Second + healthy[i].took + 3*usual
