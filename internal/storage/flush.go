@@ -99,6 +99,12 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 }
 
 func (l *Log) syncSegments(segs []*segment.Segment) error {
+	// A record that came after the first syncfs cannot wait for the second. The manifest that lists it
+	// could survive a power loss without it, and loading would report it as lost.
+	if d := l.dir(); d.InBulk() && d.endsAtBulk[l] == l.segments.End() {
+		return nil
+	}
+
 	for _, s := range segs {
 		if err := l.files().SyncSegment(s); err != nil {
 			return err

@@ -567,9 +567,19 @@ func (m *Manager) syncAtOnce(logs []*Log) {
 		device := vfs.Device(d.FS(), d.Path())
 		elsewhere := func(l *Log) bool { return l.dir() == d && l.lacksSync() && !l.isOn(device) }
 		if n > disk.FewLogs && !slices.ContainsFunc(logs, elsewhere) {
-			d.BeginBulk(n)
+			d.beginBulk(n, logs)
 		}
 	}
+}
+
+func (d *logDir) beginBulk(dirty int, logs []*Log) {
+	d.endsAtBulk = map[*Log]int64{}
+	for _, l := range logs {
+		if l.dir() == d && l.state.Load() == loaded {
+			d.endsAtBulk[l] = l.segments.End()
+		}
+	}
+	d.BeginBulk(dirty)
 }
 
 func (m *Manager) closeDir(d *logDir) error {

@@ -160,7 +160,7 @@ func (d *Dir) SyncSegment(s *segment.Segment) error {
 	d.syncing.Lock()
 	defer d.syncing.Unlock()
 	if d.disk.Online() {
-		err = d.disk.SyncFile(ref.File)
+		err = d.disk.FailOn(ref.File.Sync()) // also in bulk mode: the caller knows what syncfs has covered
 	}
 	if err == nil && !d.disk.Online() {
 		return disk.ErrOffline
