@@ -204,7 +204,7 @@ func (s *sender) leader() int32 {
 			continue
 		}
 		r := kmsg.NewPtrMetadataRequest()
-		r.Version, r.Topics = 9, []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(s.topic)}}
+		r.Version, r.Topics = 9, []kmsg.MetadataRequestTopic{{Topic: new(s.topic)}}
 		resp, err := conn.do(r)
 		conn.close()
 		if err != nil {

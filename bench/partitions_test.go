@@ -39,7 +39,7 @@ func untilAllLead(t testing.TB, addr, topic string, partitions int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(topic)}}
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(topic)}}
 	for {
 		response, err := request.RequestWith(ctx, client)
 		if ctx.Err() != nil {

@@ -24,8 +24,7 @@ func ExampleProducer_Send() {
 	ctx := context.Background()
 	defer producer.Close(ctx)
 	err = producer.Send(ctx, &client.Record{Topic: "orders", Key: "customer-7", Value: "two loaves"})
-	var failed *client.SendError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*client.SendError](err); ok {
 		for _, r := range failed.Records() {
 			fmt.Println("to be stored elsewhere:", r.Value)
 		}

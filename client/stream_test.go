@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/record"
-	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,7 +40,7 @@ func TestMessagesOutliveTheMemoryOfTheirRecords(t *testing.T) {
 	s := newStream(0, -1, 2000, func() { resumed <- struct{}{} })
 	s.lease = newSessionLease(nil, nil)
 	s.lease.until.Store(math.MaxInt64)
-	o := &ownedPartition{TopicPartition: wire.TopicPartition{Topic: "t", Partition: 3}, stream: s}
+	o := &ownedPartition{Topic: "t", Partition: 3, stream: s}
 	const total = 10000
 	got := make([]Message, total)
 	var taken atomic.Int64

@@ -52,9 +52,10 @@ func (r *results) builds(system string, figures []figure) string {
 		return ""
 	}
 	slices.SortStableFunc(builds, func(a, b string) int { return len(titles[b]) - len(titles[a]) })
-	caption := "\nBuild: " + builds[0]
+	var caption strings.Builder
+	caption.WriteString("\nBuild: " + builds[0])
 	for _, build := range builds[1:] {
-		caption += fmt.Sprintf("; %s for %s", build, strings.Join(titles[build], " and "))
+		caption.WriteString(fmt.Sprintf("; %s for %s", build, strings.Join(titles[build], " and ")))
 	}
-	return caption + ".\n"
+	return caption.String() + ".\n"
 }

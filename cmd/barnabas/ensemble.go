@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -84,12 +85,10 @@ func (f *ensembleFlags) config(system zkauth.Properties) (*config.Broker, error)
 	if f.listen == "" {
 		f.listen = own
 	}
-	for key, value := range map[string]string{
+	maps.Copy(properties, map[string]string{
 		"process.roles": "controller", "node.id": id, "controller.quorum.voters": f.voters, "controller.listener.names": "PEER",
 		"listeners": "PEER://" + f.listen, "advertised.listeners": "PEER://" + own, "listener.security.protocol.map": "PEER:" + protocol,
-	} {
-		properties[key] = value
-	}
+	})
 	c, err := config.NewBroker(properties)
 	if err != nil {
 		return nil, fmt.Errorf("the ensemble's addresses (server.N): %w", err)

@@ -49,7 +49,7 @@ func TestOnlyTheControllerChangesTopics(t *testing.T) {
 func TestAPanicInTheBackgroundClosesOneConnection(t *testing.T) {
 	b := handlersBroker(t, nil)
 	done := make(chan *Request, 1)
-	q := &Request{Header: wire.Header{Key: 3}, Conn: &Conn{}, Finish: func(q *Request) { done <- q }}
+	q := &Request{Key: 3, Conn: &Conn{}, Finish: func(q *Request) { done <- q }}
 	b.background(q, func(context.Context) { panic("oops") })
 	if q := <-done; q.Outcome != CloseConn || q.Reason == nil {
 		t.Errorf("outcome = %d with reason %v, want CloseConn with a reason", q.Outcome, q.Reason)
@@ -61,7 +61,7 @@ func TestBackgroundWorkOfAConnectionKeepsItsOrder(t *testing.T) {
 	done := make(chan *Request, 3)
 	release := make(chan struct{})
 	for i := range int32(3) {
-		q := &Request{Header: wire.Header{Key: 3, CorrelationID: i}, Conn: conn, Finish: func(q *Request) { done <- q }}
+		q := &Request{Key: 3, CorrelationID: i, Conn: conn, Finish: func(q *Request) { done <- q }}
 		b.background(q, func(context.Context) {
 			if i == 0 {
 				<-release

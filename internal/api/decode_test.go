@@ -26,8 +26,8 @@ func populate(v reflect.Value, tags int) {
 			}
 			return
 		}
-		for i := range v.NumField() {
-			populate(v.Field(i), tags)
+		for _, field := range v.Fields() {
+			populate(field, tags)
 		}
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
@@ -102,7 +102,7 @@ func TestDecodingStaysWithinTheAdmittedMemory(t *testing.T) {
 				length = binary.AppendUvarint(nil, count)
 			}
 			body := append(append(bytes.Clone(empty[:at]), length...), tags...)
-			q := &Request{Header: wire.Header{Key: a.Key, Version: a.Max}, Body: body, Finish: func(*Request) {}}
+			q := &Request{Key: a.Key, Version: a.Max, Body: body, Finish: func(*Request) {}}
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			ok := q.Decode(kmsg.RequestForKey(a.Key))

@@ -39,7 +39,7 @@ func handleEndTxn(b *Broker, q *Request) {
 		q.Reply(r)
 	}
 	onlyCode := func(code wire.Code) {
-		reply(txn.Initialized{Code: code, Producer: coordinator.Producer{ID: -1, Epoch: -1}})
+		reply(txn.Initialized{Code: code, ID: -1, Epoch: -1})
 	}
 
 	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {

@@ -54,7 +54,7 @@ func (p knownPeers) AnyLacksAPI(int16) bool { return p.lackAPI }
 func ask(b *Broker, key, version int16, body []byte) *Request {
 	done := make(chan *Request, 1)
 	q := &Request{
-		Header: wire.Header{Key: key, Version: version}, Body: body, Conn: &Conn{Listener: "PLAINTEXT"},
+		Key: key, Version: version, Body: body, Conn: &Conn{Listener: "PLAINTEXT"},
 		Finish: func(q *Request) { done <- q },
 	}
 	Lookup(key).Handle(b, q)

@@ -107,7 +107,7 @@ func (b *Broker) initTransactional(q *Request, in *kmsg.InitProducerIDRequest) {
 		q.Reply(r)
 	}
 	fail := func(code wire.Code) {
-		reply(txn.Initialized{Code: code, Producer: coordinator.Producer{ID: -1, Epoch: -1}})
+		reply(txn.Initialized{Code: code, ID: -1, Epoch: -1})
 	}
 	b.withProducerID(q, reply, fail, *in.TransactionalID, func(m *txn.Machine, fresh int64, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 		m.Init(txn.Init{

@@ -39,8 +39,8 @@ func (b *Broker) handleLocal(ctx context.Context, r kmsg.Request, clientID strin
 	// A wait is resumed here, because whatever ends it may hold the partition's locks.
 	finished, resumed := make(chan struct{}), make(chan func(*Request), 1)
 	q := &Request{
-		Header: wire.Header{Key: r.Key(), Version: r.GetVersion(), Flexible: r.IsFlexible(), ClientID: clientID},
-		Body:   request, Received: b.Now(),
+		Key: r.Key(), Version: r.GetVersion(), Flexible: r.IsFlexible(), ClientID: clientID,
+		Body: request, Received: b.Now(),
 		Conn:   &Conn{Listener: b.Config.Load().InterBrokerListener(), Done: make(chan struct{}), local: true},
 		Finish: func(*Request) { close(finished) },
 		Resume: func(_ *Request, f func(*Request)) { resumed <- f },

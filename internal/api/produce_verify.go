@@ -42,7 +42,7 @@ func (b *Broker) verifyProduce(q *Request, id string) (*verifying, requestError)
 		producer, seen = p, true
 		name, t := b.producedTopic(q, topic)
 		if t != nil && b.allowsQuietly(q, acl.Write, acl.Topic, t.Name) && (!topicname.IsInternal(name) || q.ClientID == adminClientID) {
-			v = append(v, transactions.Verdict{TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: index}, Batch: r})
+			v = append(v, transactions.Verdict{Topic: t.Name, Partition: index, Batch: r})
 		}
 	})
 	if several {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"maps"
 	"math"
 	"strings"
 	"testing"
@@ -65,9 +66,7 @@ func TestIncrementalChanges(t *testing.T) {
 		{nil, add, "retention.ms", value("5"), "!"}, {nil, sub, "retention.ms", value("5"), "!"}, {nil, add, "zzz", value("5"), "!"}, {nil, 9, "cleanup.policy", value("5"), "!"},
 	} {
 		props := map[string]string{}
-		for k, v := range c.from {
-			props[k] = v
-		}
+		maps.Copy(props, c.from)
 		err := applyChanges(props, []configChange{{Name: c.key, Op: c.op, Value: c.v}}, config.TopicDefinitions())
 		got, there := props[c.key]
 		switch {

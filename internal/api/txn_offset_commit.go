@@ -93,7 +93,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	})
 
 	if partition, ok := b.Coordinators.GroupPartition(in.Group); ok {
-		v := []transactions.Verdict{{TopicPartition: wire.TopicPartition{Topic: topicname.Offsets, Partition: partition}}}
+		v := []transactions.Verdict{{Topic: topicname.Offsets, Partition: partition}}
 		b.Verifier.Verify(in.TransactionalID, *c.Producer, v, q.Version >= 5)
 		if code := codeForCommitter(v[0].Code, q.Version >= 4); code != wire.None {
 			from.Fail(code)

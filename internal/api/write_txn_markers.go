@@ -1,7 +1,6 @@
 package api
 
 import (
-	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/markers"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
@@ -31,10 +30,9 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 	var ends []markers.End
 	for i := range in.Markers {
 		m := &in.Markers[i]
-		e := markers.End{Marker: coordinator.Marker{
-			Producer: coordinator.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch,
-			Bumped: m.TransactionVersion >= 2,
-		}}
+		e := markers.End{
+			ID: m.ProducerID, Epoch: m.ProducerEpoch, Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch,
+			Bumped: m.TransactionVersion >= 2}
 		for _, t := range m.Topics {
 			for _, p := range t.Partitions {
 				e.Partitions = append(e.Partitions, wire.TopicPartition{Topic: t.Topic, Partition: p})

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
-	"barnabas/internal/protocol/wire"
 )
 
 const day = 24 * time.Hour
@@ -27,7 +26,7 @@ func packsPerRound(partitions int) int {
 	var tasks []*task
 	for range partitions {
 		request := uploadRequest{
-			TopicPartition: wire.TopicPartition{Topic: id}, TopicID: id, Backup: id + id, Time: time.Now(), Previous: time.Now(),
+			Topic: id, TopicID: id, Backup: id + id, Time: time.Now(), Previous: time.Now(),
 			Cut: &cutGoal{ID: id, Consumed: 2e9},
 		}
 		tasks = append(tasks, &task{request: request, state: &state})

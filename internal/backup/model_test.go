@@ -15,7 +15,6 @@ import (
 	"barnabas/internal/bucket"
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/record"
-	"barnabas/internal/protocol/wire"
 )
 
 // meter counts the requests to a store as S3 bills them. Deletions are free.
@@ -149,7 +148,7 @@ func (m *model) restoring(topicID string) func() (done bool) {
 	must(m.t, err)
 	c := &contents{snapshot: s, ids: map[string]string{"t": topicID}, archive: a}
 	r := (&source{}).NewReader(0).(*reader)
-	at := mirror.Position{TopicPartition: wire.TopicPartition{Topic: "t"}, Offset: s.Topics[topicID].Partitions[0].Copy.Start}
+	at := mirror.Position{Topic: "t", Offset: s.Topics[topicID].Partitions[0].Copy.Start}
 	return func() bool {
 		found := r.read(m.t.Context(), c, at)
 		must(m.t, found.Err)

@@ -119,7 +119,7 @@ func readSchemas(ctx context.Context, from *Settings, plan znode.Restore, s *sna
 	chunks := saved.NewReader(0)
 	defer chunks.Close()
 
-	at := mirror.Position{TopicPartition: wire.TopicPartition{Topic: wire.SchemasTopic}}
+	at := mirror.Position{Topic: wire.SchemasTopic}
 	for {
 		var chunk mirror.Chunk
 		err := chunks.Read(ctx, []mirror.Position{at}, 1, 0, func(_ int, c mirror.Chunk) { chunk = c })

@@ -18,7 +18,7 @@ func roundIn(store testStore) *round {
 	r := &round{term: newTerm(), next: cutSnapshot(6)}
 	r.last = cutSnapshot(5)
 	r.archive = store.add("b", r.last)
-	r.o = Options{BrokerID: 1, Destination: Destination{Settings: store.Settings, Metadata: metadata.New()}}
+	r.o = Options{BrokerID: 1, Settings: store.Settings, Metadata: metadata.New()}
 	r.o.BrokersBelow = func(byte) (below, unknown []int32) { return []int32{3}, nil }
 	setLiveBrokers(r, 1, 2, 3)
 	return r

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -82,9 +83,7 @@ func (c *cluster) start(i int) {
 		"listeners": fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", c.ports[i]), "min.insync.replicas": "2",
 		"log.cleaner.dedupe.buffer.size": "2097152",
 	}
-	for k, v := range c.extra {
-		properties[k] = v
-	}
+	maps.Copy(properties, c.extra)
 	o, err := config.NewBroker(properties)
 	if err != nil {
 		c.t.Fatal(err)

@@ -86,10 +86,10 @@ func (b *Broker) createMissing(ctx context.Context, declared *spec.Spec, wait ti
 	defer pool.Close()
 	cluster := declare.Cluster{Kafka: ownRequests{b, pool}, Registry: b.ownRegistry}
 	plan, err := declare.Apply(ctx, cluster, declared, declare.Options{
-		Policy:   declare.Policy{CreateOnly: true},
-		Wait:     wait,
-		Done:     func(step declare.Step) { b.log.Info("created a declared resource", "step", step.String()) },
-		Retrying: retrying,
+		CreateOnly: true,
+		Wait:       wait,
+		Done:       func(step declare.Step) { b.log.Info("created a declared resource", "step", step.String()) },
+		Retrying:   retrying,
 	})
 	if err != nil {
 		return err

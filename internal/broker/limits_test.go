@@ -3,6 +3,7 @@ package broker
 import (
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"testing"
@@ -17,9 +18,7 @@ import (
 func limited(t *testing.T, set map[string]string) (*Broker, func() net.Conn) {
 	t.Helper()
 	all := map[string]string{"log.dirs": t.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0", "keeper.dir": t.TempDir(), "keeper.listen": ""}
-	for name, value := range set {
-		all[name] = value
-	}
+	maps.Copy(all, set)
 	c, err := config.NewBroker(all)
 	if err != nil {
 		t.Fatal(err)

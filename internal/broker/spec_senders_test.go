@@ -178,7 +178,7 @@ func (c *comparison) checkShutdownSender(r *release, protocol string) {
 var twoPartitions = []wire.TopicPartition{{Topic: topic, Partition: partition}, {Topic: topic, Partition: 5}}
 
 func (c *comparison) checkMarkerSender(r *release, protocol string, bumped bool) {
-	marker := coordinator.Marker{Producer: coordinator.Producer{ID: 1001, Epoch: 13}, Commit: true, CoordinatorEpoch: 17, Bumped: bumped}
+	marker := coordinator.Marker{ID: 1001, Epoch: 13, Commit: true, CoordinatorEpoch: 17, Bumped: bumped}
 	p := newSpecPeer(c.T, r, nil)
 	sender := newSender(p, protocol)
 	var codes [][]wire.Code
@@ -201,7 +201,7 @@ func (c *comparison) checkMarkerSender(r *release, protocol string, bumped bool)
 }
 
 func (c *comparison) checkVerificationSender(r *release, version int16) {
-	question := transactions.Verification{TransactionalID: "txn", Producer: coordinator.Producer{ID: 1001, Epoch: 13}, Partitions: twoPartitions}
+	question := transactions.Verification{TransactionalID: "txn", ID: 1001, Epoch: 13, Partitions: twoPartitions}
 	p := newSpecPeer(c.T, r, map[int16]int16{int16(kmsg.AddPartitionsToTxn): version})
 	sender := newSender(p, "3.9")
 	var codes []wire.Code

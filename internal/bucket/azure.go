@@ -42,13 +42,12 @@ func openAzure(s azureSettings, roots *x509.CertPool) (*azure, error) {
 func newAzure(s azureSettings, transport http.RoundTripper) (*azure, error) {
 	// A redirect would pass a signed URL on to another host, as the Referer.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	client, err := s.connect(&container.ClientOptions{ClientOptions: azcore.ClientOptions{
+	client, err := s.connect(&container.ClientOptions{
 		Transport: &http.Client{Transport: checkedTransport{transport, isFromAzure}, CheckRedirect: stay},
 		Retry:     policy.RetryOptions{MaxRetries: attempts - 1, RetryDelay: azureRetryDelay},
 		Telemetry: policy.TelemetryOptions{Disabled: true},
 
-		PerCallPolicies: []policy.Policy{AzureAPIVersion},
-	}})
+		PerCallPolicies: []policy.Policy{AzureAPIVersion}})
 	return &azure{client, s.location}, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -81,10 +82,8 @@ func checkUse(t *testing.T, where, getter, key string) {
 		t.Errorf("%s: no broker property is called %s", where, key)
 		return
 	}
-	for _, typ := range getters[getter] {
-		if d.Type == typ {
-			return
-		}
+	if slices.Contains(getters[getter], d.Type) {
+		return
 	}
 	t.Errorf("%s: %s has the type %s, which the getter %s does not read", where, key, d.Type, getter)
 }

@@ -376,7 +376,7 @@ func TestTransactionsCountWhenTheirMarkerIsThere(t *testing.T) {
 		}
 		end := func(id int64, commit bool) {
 			w.want(w.do(func(_ *register, c coordinator.Caller, _ time.Time, out *coordinator.Effects) {
-				out.Marker = &coordinator.Marker{Producer: coordinator.Producer{ID: id, Epoch: 3}, Commit: commit, CoordinatorEpoch: 5}
+				out.Marker = &coordinator.Marker{ID: id, Epoch: 3, Commit: commit, CoordinatorEpoch: 5}
 				out.Reply(c, "ended")
 			}), "ended")
 		}

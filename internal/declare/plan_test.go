@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -22,9 +23,7 @@ func sampleState() *state {
 	}
 	topic := func(own map[string]string) *topicState {
 		effective := map[string]string{"retention.ms": "1000", "retention.bytes": "-1", "cleanup.policy": "delete", minISR: "2"}
-		for key, value := range own {
-			effective[key] = value
-		}
+		maps.Copy(effective, own)
 		return &topicState{partitions: 2, fewest: 3, most: 3, own: own, effective: effective}
 	}
 	return &state{

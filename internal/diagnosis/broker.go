@@ -150,8 +150,8 @@ func (b *Broker) snapshot(keep func(*metadata.Partition) bool) *balance.Cluster 
 				continue
 			}
 			partition := balance.Partition{
-				TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: p.Index},
-				Replicas:       p.Replicas, ISR: p.ISR, Offline: p.Offline, Leader: p.Leader,
+				Topic: t.Name, Partition: p.Index,
+				Replicas: p.Replicas, ISR: p.ISR, Offline: p.Offline, Leader: p.Leader,
 			}
 			if !c.Alive(p.Leader) {
 				partition.Leader = metadata.NoLeader // as clients are told

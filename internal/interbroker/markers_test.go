@@ -46,8 +46,8 @@ func TestOnlyFencedMarkersStopWaitingForAReplacedLeader(t *testing.T) {
 			time.AfterFunc(firstMove, func() { elect(0, 3) })
 			time.AfterFunc(lastMove, func() { elect(1, 3) })
 
-			end := markers.End{Partitions: []wire.TopicPartition{{Topic: "orders", Partition: 0}, {Topic: "orders", Partition: 1}}}
-			end.Bumped = bumped
+			end := markers.End{Partitions: []wire.TopicPartition{{Topic: "orders", Partition: 0}, {Topic: "orders", Partition: 1}},
+				Bumped: bumped}
 			began := time.Now()
 			_, err := c.WriteMarkers(t.Context(), 2, []markers.End{end})
 			want, wantErr := c.optionsFor("").Timeout, context.DeadlineExceeded

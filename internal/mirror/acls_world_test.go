@@ -162,7 +162,7 @@ func newACLWorld(t *testing.T, allowEveryone bool) *aclWorld {
 	must(t, err)
 	s.o.Broker = &Broker{Config: config.NewDynamic(settings), Metadata: metadata.New(), ZooKeeper: dynconfig.NewStore(zk), Handlers: &w.here}
 
-	link := state.LinkNode{Link: Link{Name: "l", ID: "l", Kind: KafkaKind, Topics: ".*", ACLs: true}, Cluster: "source"}
+	link := state.LinkNode{Name: "l", ID: "l", Kind: KafkaKind, Topics: ".*", ACLs: true, Cluster: "source"}
 	w.runner = &runner{manager: s.Manager, link: link, log: log, source: func() (Source, error) { return &w.source, nil }}
 	w.runner.hidden = map[string]state.TopicID{}
 	w.update(func(next *state.Tree) { next.Links[link.Name] = link })
@@ -188,7 +188,7 @@ func (w *aclWorld) createCopy(name string) {
 	w.copies[name] = w.source.topics[name].ID
 	w.update(func(next *state.Tree) {
 		next.Topics[name] = state.TopicNode{ID: state.TopicID(id), Link: "l", LinkID: w.runner.link.ID, State: Mirroring, Created: 1,
-			Origin: state.Origin{Cluster: "source", SourceID: state.TopicID(w.copies[name])}}
+			Cluster: "source", SourceID: state.TopicID(w.copies[name])}
 	})
 	w.runner.manager.o.Broker.Metadata.Update(&kmsg.UpdateMetadataRequest{Version: 7, TopicStates: []kmsg.UpdateMetadataRequestTopicState{
 		{Topic: name, TopicID: id, PartitionStates: []kmsg.UpdateMetadataRequestTopicPartition{{Leader: 1}}}}})

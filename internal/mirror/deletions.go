@@ -114,7 +114,7 @@ func (m *Manager) purged(r plan.Report) int64 {
 	}
 	offsets := runner.findings.Load().offsets.queue.Latest
 	committed := func(group string) (int64, bool) {
-		o, ok := offsets[plan.GroupPartition{Group: group, TopicPartition: wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}}]
+		o, ok := offsets[plan.GroupPartition{Group: group, Topic: r.Topic, Partition: r.Partition}]
 		return o.Offset, ok
 	}
 	if !cut.IsPurge(r.Topic, r.GapEnd, committed) {

@@ -23,7 +23,7 @@ func splitGroup(g plan.GroupCopy) (parts []plan.GroupCopy) {
 	first := 0
 	for _, offsets := range split(g.Offsets) {
 		end := first + len(offsets)
-		part := plan.GroupCopy{Group: Group{Name: g.Name, Share: g.Share, Offsets: offsets}, Previous: g.Previous[first:end], First: first}
+		part := plan.GroupCopy{Name: g.Name, Share: g.Share, Offsets: offsets, Previous: g.Previous[first:end], First: first}
 		if len(g.Starts) > 0 {
 			part.Starts = g.Starts[first:end]
 		}

@@ -11,7 +11,7 @@ import (
 var idlePartition = wire.TopicPartition{Topic: "orders"}
 
 func copiedTo(end int64) plan.Report {
-	return plan.Report{PartitionStatus: PartitionStatus{End: end}, Copying: true}
+	return plan.Report{End: end, Copying: true}
 }
 
 func TestOnlyALargeIdleLinkRests(t *testing.T) {

@@ -103,7 +103,7 @@ func finalMarkers(producers []storage.ProducerInfo, reset bool, now time.Time) (
 	}
 	// No producers is not enough: a follower may not have expired them yet.
 	if cleared := len(producers) == 1 && producers[0].ID == producerstate.ResetID; reset && !cleared {
-		markers = append(markers, coordinator.Marker{Producer: coordinator.Producer{ID: producerstate.ResetID}}.Batch(now))
+		markers = append(markers, coordinator.Marker{ID: producerstate.ResetID}.Batch(now))
 	}
 	return markers
 }

@@ -21,7 +21,7 @@ func TestATopicThatCouldNotBecomeWritableIsRejected(t *testing.T) {
 		topic := kmsg.UpdateMetadataRequestTopicState{Topic: name, TopicID: wire.NewUUID()}
 		for index := range partitions {
 			topic.PartitionStates = append(topic.PartitionStates, kmsg.UpdateMetadataRequestTopicPartition{Partition: index, Replicas: []int32{0}})
-			reports[wire.TopicPartition{Topic: name, Partition: index}] = plan.Report{PartitionStatus: PartitionStatus{Start: 5e11, End: 5e11}}
+			reports[wire.TopicPartition{Topic: name, Partition: index}] = plan.Report{Start: 5e11, End: 5e11}
 		}
 		update.TopicStates = append(update.TopicStates, topic)
 		tree.Topics[name] = state.TopicNode{ID: state.TopicID(topic.TopicID), State: Mirroring}

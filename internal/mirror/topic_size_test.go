@@ -10,7 +10,7 @@ import (
 
 //problem:causes mirror-topic-too-large two clusters of 6,001 partitions take minutes
 func TestALinkWarnsOfATopicThatMayBeTooLargeToFailOver(t *testing.T) {
-	status := LinkStatus{Link: Link{Name: "east", Kind: KafkaKind}, Topics: []TopicStatus{
+	status := LinkStatus{Name: "east", Kind: KafkaKind, Topics: []TopicStatus{
 		{Name: "fits", State: Mirroring, Partitions: make([]PartitionStatus, safePartitions)},
 		{Name: "large", State: Paused, Partitions: make([]PartitionStatus, safePartitions+1)},
 		{Name: "writable", State: Finished, Partitions: make([]PartitionStatus, safePartitions+1)},
@@ -30,7 +30,7 @@ func TestWhichTopicsFitAfterAFailover(t *testing.T) {
 		node, reports := state.TopicNode{}, plan.Reports{}
 		for index := range c.partitions {
 			node.Failover = append(node.Failover, state.Shortfall{SourceEnd: c.offset, Lag: 10, LagSeconds: 1})
-			reports[wire.TopicPartition{Topic: "t", Partition: index}] = plan.Report{PartitionStatus: PartitionStatus{Start: c.offset, End: c.offset}}
+			reports[wire.TopicPartition{Topic: "t", Partition: index}] = plan.Report{Start: c.offset, End: c.offset}
 		}
 		if size := finishedSize("t", node, c.partitions, reports); (size <= maxTransaction) != c.want {
 			t.Errorf("%+v: size = %d, limit = %d", c, size, maxTransaction)

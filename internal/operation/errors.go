@@ -42,8 +42,7 @@ func ResponseError(code int16, message *string) error {
 
 // WithMessage attaches a broker's message to an error of kadm's results.
 func WithMessage(err error, message string) error {
-	var code *kerr.Error
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return &BrokerError{Code: code, Message: message}
 	}
 	return err

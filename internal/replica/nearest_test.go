@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"testing"
 
 	"barnabas/internal/protocol/wire"
@@ -18,12 +19,7 @@ func TestAConsumerIsSentToTheNearestReplicaThatHasItsOffset(t *testing.T) {
 	any := func(...int32) func(int32) bool { return func(int32) bool { return true } }
 	only := func(ids ...int32) func(int32) bool {
 		return func(id int32) bool {
-			for _, i := range ids {
-				if i == id {
-					return true
-				}
-			}
-			return false
+			return slices.Contains(ids, id)
 		}
 	}
 	for _, c := range []struct {

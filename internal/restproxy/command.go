@@ -50,7 +50,7 @@ func fromArgs(a *cli.Args) (o Options, err error) {
 
 	hosts := strings.FieldsFunc(strings.Join(a.All("allowed-hosts"), ","), func(r rune) bool { return r == ',' || r == ' ' })
 	o = Options{
-		Port:      weblogin.Port{Listen: a.Text("listen"), AllowedHosts: hosts, TLSCertFile: a.Text("tls-cert-file"), TLSKeyFile: a.Text("tls-key-file")},
+		Listen: a.Text("listen"), AllowedHosts: hosts, TLSCertFile: a.Text("tls-cert-file"), TLSKeyFile: a.Text("tls-key-file"),
 		TokenFile: a.Text("token-file"), Login: a.Has("login"),
 		Bootstrap: a.Text("bootstrap-server"), JVM: config.JVMOptionsFromEnv(),
 	}

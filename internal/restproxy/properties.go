@@ -19,10 +19,8 @@ func FromBroker(c *config.Broker, advertised []config.Listener) (*Options, error
 		return nil, nil
 	}
 	o := &Options{
-		Port: weblogin.Port{
-			Listen: c.String("rest.listen"), AllowedHosts: c.List("rest.allowed.hosts"),
-			TLSCertFile: c.String("rest.tls.cert.file"), TLSKeyFile: c.String("rest.tls.key.file"),
-		},
+		Listen: c.String("rest.listen"), AllowedHosts: c.List("rest.allowed.hosts"),
+		TLSCertFile: c.String("rest.tls.cert.file"), TLSKeyFile: c.String("rest.tls.key.file"),
 		TokenFile: c.String("rest.token.file"), Login: c.Bool("rest.login"), Bootstrap: c.String("rest.bootstrap.servers"),
 	}
 	for _, l := range advertised {

@@ -55,8 +55,8 @@ func TestOptionsThatWouldExposeTheClusterAreRejected(t *testing.T) {
 		{Options{Port: local, Properties: scram, Login: true}, ""},
 		{Options{Port: local, Properties: scram}, "access token is required"},
 		{Options{Port: local, Properties: map[string]string{"security.protocol": "ssl"}}, "access token is required"},
-		{Options{Port: weblogin.Port{Listen: local.Listen, AllowedHosts: []string{"a.example"}}}, "access token is required"},
-		{Options{Port: weblogin.Port{Listen: ":0", TLSCertFile: "unread.pem"}}, "access token is required"},
+		{Options{Listen: local.Listen, AllowedHosts: []string{"a.example"}}, "access token is required"},
+		{Options{Listen: ":0", TLSCertFile: "unread.pem"}, "access token is required"},
 		{Options{Port: everywhere, TokenFile: tokenFile(t)}, "unencrypted"},
 		{Options{Port: everywhere, Properties: scram, Login: true}, "unencrypted"},
 		{Options{Port: local, Login: true}, "logging in needs"},
@@ -70,7 +70,7 @@ func TestOptionsThatWouldExposeTheClusterAreRejected(t *testing.T) {
 }
 
 func TestARejectedSendersSlowBodyDoesNotDelayClose(t *testing.T) {
-	s, err := Start(Options{Port: weblogin.Port{Listen: "127.0.0.1:0"}, TokenFile: tokenFile(t), Bootstrap: "127.0.0.1:1"}, slog.New(slog.DiscardHandler))
+	s, err := Start(Options{Listen: "127.0.0.1:0", TokenFile: tokenFile(t), Bootstrap: "127.0.0.1:1"}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -98,7 +98,7 @@ func TestASchemasTypesConvertCells(t *testing.T) {
 }
 
 func TestAnEarlierCellDoesNotSettleTheDecimalMark(t *testing.T) {
-	column := &Column{cellType: cellType{types: typeNumber}}
+	column := &Column{types: typeNumber}
 	if _, err := column.Append(nil, "1.5"); err != nil {
 		t.Fatal(err)
 	}

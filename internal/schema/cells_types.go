@@ -49,7 +49,7 @@ func (s *Schema) WholeColumn() (*Column, error) {
 		}
 		return &Column{cellType: jsonCell(func(except string) jsonTypes { return valueTypes(program.root, except) }, false)}, nil
 	}
-	return &Column{cellType: cellType{types: typeObject}}, nil
+	return &Column{types: typeObject}, nil
 }
 
 // cellTypes returns the types of the schema's fields, and that of any other name. The latter has no types if none is allowed.

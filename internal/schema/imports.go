@@ -83,7 +83,7 @@ func realPath(file string) string {
 func (p ImportPath) Resolve(root Source, given ...string) (Source, error) {
 	r := resolver{ImportPath: p, format: root.Format, given: given, memory: memoryBudget(MaxMemory),
 		files: map[string]*localFile{}}
-	f := &localFile{Source: root, location: location{file: p.File}}
+	f := &localFile{Source: root, file: p.File}
 	err := r.resolve(f)
 	return f.Source, err
 }

@@ -125,7 +125,7 @@ func parseKerberosRule(text string) (r kerberosRule, err error) {
 	if m == nil {
 		return r, errors.New("expected DEFAULT or RULE:[n:format](filter)s/pattern/replacement/")
 	}
-	r = kerberosRule{rewrite: rewrite{count: 1, letterCase: m[8]}, components: int(m[1][0] - '0'), format: m[2]}
+	r = kerberosRule{count: 1, letterCase: m[8], components: int(m[1][0] - '0'), format: m[2]}
 	for _, parameter := range formatParameter().FindAllString(r.format, -1) {
 		if n, err := strconv.Atoi(parameter[1:]); err != nil || n > r.components {
 			return r, fmt.Errorf("%s is not one of $0 to $%d", parameter, r.components)

@@ -212,8 +212,7 @@ func (c *conn) logClose(err error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, errDone) || errors.Is(err, errShutdown) || errors.Is(err, errIdle) {
 		return
 	}
-	var op *net.OpError
-	if errors.As(err, &op) { // reset by the client, or closed by us
+	if _, ok := errors.AsType[*net.OpError](err); ok { // reset by the client, or closed by us
 		return
 	}
 	args := []any{"client", c.info.RemoteAddr, "listener", c.info.Listener, "err", err}

@@ -142,7 +142,7 @@ func TestLargeMetadataRequestsDoNotWaitForProducers(t *testing.T) {
 	exhaust(t, h.server.memory.requests)
 	r := kmsg.NewPtrMetadataRequest()
 	for i := range 100 {
-		r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: kmsg.StringPtr(strings.Repeat("x", 140+i))})
+		r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: new(strings.Repeat("x", 140+i))})
 	}
 	equal(t, "topics", len(do[*kmsg.MetadataResponse](h.dial(), r, 9).Topics), 100)
 }

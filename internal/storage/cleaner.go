@@ -127,9 +127,8 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 
 	// A system error may be transient, so the log is tried again later. After any other failure it is skipped
 	// until it is repaired or the broker restarts.
-	var errno syscall.Errno
 	var until time.Time
-	if errors.As(err, &errno) {
+	if _, ok := errors.AsType[syscall.Errno](err); ok {
 		until = now.Add(cleanRetry)
 	}
 	if bad {

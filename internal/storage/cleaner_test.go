@@ -228,7 +228,7 @@ func TestCompactionInSeveralPasses(t *testing.T) {
 		passes++
 	}
 	got := map[string]string{}
-	for _, r := range strings.Fields(contents(t, l)) {
+	for r := range strings.FieldsSeq(contents(t, l)) {
 		_, kv, _ := strings.Cut(r, ":")
 		k, v, _ := strings.Cut(kv, "=")
 		got[k] = v
@@ -294,7 +294,7 @@ func TestCompactionSurvivesCrashesAtEachStep(t *testing.T) {
 // lacks returns a record of sub that all does not have.
 func lacks(all, sub string) string {
 	have := strings.Fields(all)
-	for _, r := range strings.Fields(sub) {
+	for r := range strings.FieldsSeq(sub) {
 		if !slices.Contains(have, r) {
 			return r
 		}

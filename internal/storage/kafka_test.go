@@ -32,7 +32,7 @@ func expected(t testing.TB, file string) []kafkaRecord {
 	b, err := os.ReadFile(file)
 	must(t, err)
 	var out []kafkaRecord
-	for _, line := range strings.Split(strings.TrimSpace(string(b)), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(string(b)), "\n") {
 		f := strings.SplitN(line, " ", 4)
 		offset, err := strconv.ParseInt(f[0], 10, 64)
 		must(t, err)

@@ -78,7 +78,7 @@ func TestRecoveryLogsProgress(t *testing.T) {
 		o.Logger = slog.New(slog.NewTextHandler(&lines, nil))
 		m := open(t, o)
 		last, told := -1, 0
-		for _, line := range strings.Split(lines.String(), "\n") {
+		for line := range strings.SplitSeq(lines.String(), "\n") {
 			_, progress, ok := strings.Cut(line, `msg="log recovery in progress" done=0 logs=1 partition=t-0 `)
 			if !ok {
 				continue

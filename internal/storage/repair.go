@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sort"
+	"strings"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
@@ -387,7 +388,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		return nil, offset, nil
 	}
 
-	reasons := ""
+	var reasons strings.Builder
 	for _, p := range r.peers {
 		if set, err = r.fetchFrom(p, offset); errors.Is(err, errPeerCompacted) {
 			return nil, offset, err
@@ -396,7 +397,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 				return set, next, nil
 			}
 		}
-		reasons += fmt.Sprintf("; %s: %v", p, err)
+		fmt.Fprintf(&reasons, "; %s: %v", p, err)
 	}
 
 	for _, a := range r.accepted {
@@ -418,7 +419,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		}
 	}
 
-	return nil, offset, fmt.Errorf("%w of offset %d%s", ErrNoIntactCopy, offset, reasons)
+	return nil, offset, fmt.Errorf("%w of offset %d%s", ErrNoIntactCopy, offset, reasons.String())
 }
 
 // fetchFrom returns a copy of a peer's batches, which outlives further requests.

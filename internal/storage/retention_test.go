@@ -308,7 +308,7 @@ func TestARollBeforeACompressedMessage(t *testing.T) {
 	}
 	size := len(v2(0, 10))
 	l := create(t, m, topicConfig(t, "segment.bytes", fmt.Sprint(size+size/2), "retention.bytes", fmt.Sprint(size)))
-	for i := int64(0); i < 2; i++ {
+	for i := range int64(2) {
 		_, err := l.AppendFollower(v2(10*i, 10))
 		must(t, err)
 	}

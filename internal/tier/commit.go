@@ -46,7 +46,7 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 
 	localStart, start := l.local.StartOffset(), l.local.SharedStart()
 	s := state{view: v, topic: r, prefix: fmt.Sprintf("%s/%d/%d/", l.local.TopicID(), r.Generation, l.p.Index),
-		Catalog: catalog.Catalog{Topic: l.p.Topic, LeaderEpoch: v.LeaderEpoch, Start: start, End: start}}
+		Topic: l.p.Topic, LeaderEpoch: v.LeaderEpoch, Start: start, End: start}
 	s.truncations = l.truncations.Load()
 	registered := slices.Contains(r.Catalogs, l.p.Index)
 	if !registered && !s.continues(l.state.Load()) {

@@ -103,7 +103,7 @@ func (in movesRequest) plan(r *request) (mover.Intent, *balance.Plan, error) {
 
 func getMovesPlan(r *request) (any, error) {
 	factor, _ := strconv.Atoi(r.query.Get("factor")) // 0 is rejected where it matters
-	in := movesRequest{target: target{Name: r.query.Get("name")}, Action: r.query.Get("action"), Factor: factor}
+	in := movesRequest{Name: r.query.Get("name"), Action: r.query.Get("action"), Factor: factor}
 	scope, errScope := in.scope(r)
 	_, plan, err := in.plan(r)
 	if err := cmp.Or(err, errScope); err != nil {

@@ -25,13 +25,14 @@ func getChoices(r *request) (any, error) {
 	broker := r.knownBrokerConfigs()
 
 	// The caller's own mechanism works, also if the brokers do not show theirs.
-	enabled := r.caller().Mechanism
+	var enabled strings.Builder
+	enabled.WriteString(r.caller().Mechanism)
 	for name, value := range broker {
 		if strings.HasSuffix(name, "sasl.enabled.mechanisms") {
-			enabled += "," + value.Text
+			enabled.WriteString("," + value.Text)
 		}
 	}
-	mechanisms := slices.DeleteFunc(users.Mechanisms(), func(name string) bool { return !strings.Contains(enabled, name) })
+	mechanisms := slices.DeleteFunc(users.Mechanisms(), func(name string) bool { return !strings.Contains(enabled.String(), name) })
 	if len(mechanisms) == 0 { // users may be added before SCRAM is turned on
 		mechanisms = users.Mechanisms()
 	}

@@ -37,7 +37,7 @@ func TestTheClientsPageFoldsAdminClients(t *testing.T) {
 }
 
 func TestFoldedRowsKeepUsersApartAndAddUp(t *testing.T) {
-	denied := table.Failure{Cause: table.Cause{Kind: table.Denied, Detail: "Alter", Resource: "orders"}}
+	denied := table.Failure{Kind: table.Denied, Detail: "Alter", Resource: "orders"}
 	var all []clients.Client
 	for i, id := range []table.Identity{
 		{Principal: "User:a", Address: "10.0.0.2"},
@@ -48,7 +48,7 @@ func TestFoldedRowsKeepUsersApartAndAddUp(t *testing.T) {
 	} {
 		id.ClientID = fmt.Sprint("adminclient-", i)
 		totals := table.Totals{ThrottledMs: 5, Denials: 2}
-		all = append(all, clients.Client{Report: table.Report{Identity: id, Connections: 1, BytesIn: 10, Totals: totals, Failures: []table.Failure{denied}}})
+		all = append(all, clients.Client{Identity: id, Connections: 1, BytesIn: 10, Totals: totals, Failures: []table.Failure{denied}})
 	}
 
 	folded := clients.FoldAdminClients(all)

@@ -76,8 +76,8 @@ func (r *request) newPiece() (*piece, error) {
 
 // downloadQuery returns the query of the command that getExport prints, except for a first offset.
 func (r *request) downloadQuery(decoded bool) (q records.Query, err error) {
-	q = records.Query{Topic: r.query.Get("name"), Turn: r.server.fetches}
-	q.CommittedOnly = true
+	q = records.Query{Topic: r.query.Get("name"), Turn: r.server.fetches,
+		CommittedOnly: true}
 
 	at, err := r.integer("at")
 	if err != nil {

@@ -113,7 +113,7 @@ func changesOf(s *queues.Setup) string {
 func getQueuePlan(r *request) (any, error) {
 	field := r.query.Get
 	setup, err := r.planQueue(queueForm{
-		target: target{Name: field("name")}, Topic: field("topic"), Partitions: field("partitions"), DeadLetterTopic: field("deadLetterTopic"),
+		Name: field("name"), Topic: field("topic"), Partitions: field("partitions"), DeadLetterTopic: field("deadLetterTopic"),
 		Delay: field("delay"), Lock: field("lock"), Backoff: field("backoff"), Attempts: field("attempts"),
 	})
 	if err != nil {

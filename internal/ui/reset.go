@@ -142,7 +142,7 @@ func getResetPlan(r *request) (any, error) {
 	}
 	committed := kadm.OffsetResponses{}
 	for id, at := range current {
-		committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: id.topic, Partition: id.partition, At: at}})
+		committed.Add(kadm.OffsetResponse{Topic: id.topic, Partition: id.partition, At: at})
 	}
 
 	set, err := r.resetScope(committed, to)

@@ -64,7 +64,7 @@ func (s site) populate(n sizes) error {
 		func() error { return runCommand("share-groups create workers --topic "+otherTopic)(s, n) },
 		func() error {
 			return s.await(func() error {
-				if s.initProducer(kmsg.StringPtr("payments")) == nil {
+				if s.initProducer(new("payments")) == nil {
 					return errors.New("InitProducerId fails")
 				}
 				return s.w.inSyncWithout()

@@ -176,7 +176,7 @@ func TestDeletedTopicsLogWithCorruptIDIsNotAdopted(t *testing.T) {
 				create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 2000, Topics: []kmsg.CreateTopicsRequestTopic{{
 					Topic: scratchTopic, NumPartitions: -1, ReplicationFactor: -1,
 					ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: p.Replicas}},
-					Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: kmsg.StringPtr("-1")}},
+					Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: new("-1")}},
 				}}}
 				if r := call[*kmsg.CreateTopicsResponse](c, w.tree.controller(), create); r == nil || r.Topics[0].ErrorCode != 0 {
 					return fmt.Errorf("creating the topic: %+v", r)

@@ -130,7 +130,7 @@ func (w *world) inSyncWithout(down ...int32) error {
 // newTopic describes a topic with three replicas that keeps its records.
 func newTopic(name string, partitions int) kmsg.CreateTopicsRequestTopic {
 	return kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(partitions), ReplicationFactor: replicationFactor,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: kmsg.StringPtr("-1")}}}
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: new("-1")}}}
 }
 
 // createAll creates topics with one request.

@@ -131,7 +131,7 @@ func TestAReportedLossExcusesOnlyTheAbortOfAnOpenTransaction(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := audit{newLedger(), &history{}, &tree{}}
-			p := partitionID{TopicPartition: wire.TopicPartition{Topic: c.topic}}
+			p := partitionID{Topic: c.topic}
 			m := &message{to: p.TopicPartition, timestamp: time.Now(), txn: &transaction{outcome: c.outcome}}
 			a.register(m)
 			a.acknowledge(p, []*message{m}, data.offset, true)

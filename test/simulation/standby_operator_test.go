@@ -205,8 +205,8 @@ func (r rehearsal) run(t *testing.T) (outcome rehearsalOutcome) {
 
 // shrink drops each change without which the rehearsal still violates the same rule.
 func (r rehearsal) shrink(t *testing.T, outcome rehearsalOutcome) (rehearsal, rehearsalOutcome) {
-	for i := len(r.lines) - 1; i >= 0; i-- {
-		isStep := !strings.Contains(r.lines[i], " ") && r.lines[i] != "wait"
+	for i, v := range slices.Backward(r.lines) {
+		isStep := !strings.Contains(v, " ") && v != "wait"
 		if isStep && i < len(r.lines)-1 { // the later steps depend on it
 			continue
 		}

@@ -7,17 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/security/acl"
 	"barnabas/internal/sys/logburst"
 )
 
 func TestOneClientCannotFloodTheDenialLog(t *testing.T) {
 	var log strings.Builder
 	a, now := &Authorizer{denials: newDenialLog(), log: slog.New(slog.NewTextHandler(&log, nil))}, time.Unix(0, 0)
-	quiet := Denial{Subject: acl.Subject{Principal: "User:quiet"}}
+	quiet := Denial{Principal: "User:quiet"}
 	a.Denied(quiet, now)
 	for i := range 5000 {
-		a.Denied(Denial{Subject: acl.Subject{Principal: "User:noisy"}, Name: fmt.Sprint(i, strings.Repeat("x", 3000))}, now)
+		a.Denied(Denial{Principal: "User:noisy", Name: fmt.Sprint(i, strings.Repeat("x", 3000))}, now)
 	}
 	for _, at := range []time.Time{now, now.Add(logburst.Interval)} {
 		a.Denied(quiet, at)

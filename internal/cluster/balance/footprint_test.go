@@ -2,8 +2,6 @@ package balance
 
 import (
 	"testing"
-
-	"barnabas/internal/protocol/wire"
 )
 
 // Broker 1 is dead. Its replicas of 20 MiB take up to 25 MiB each on a broker that has just copied them.
@@ -16,8 +14,8 @@ func TestARebuildStaysWithinTheDiskLimitAsTheFileSystemCountsIt(t *testing.T) {
 	}
 	for i := range int32(10) {
 		c.Partitions = append(c.Partitions, Partition{
-			TopicPartition: wire.TopicPartition{Topic: "t", Partition: i},
-			Replicas:       []int32{2, 1}, ISR: []int32{2}, Offline: []int32{1}, Leader: 2, Size: size * mib,
+			Topic: "t", Partition: i,
+			Replicas: []int32{2, 1}, ISR: []int32{2}, Offline: []int32{1}, Leader: 2, Size: size * mib,
 			Logs: []Log{{Broker: 2, Dir: "/d", Size: size * mib}},
 		})
 	}

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"barnabas/internal/protocol/wire"
 )
 
 // eachSeed runs f on fixed seeds, or on BARNABAS_SEED alone. The soak run adds more.
@@ -41,7 +39,7 @@ func newCluster(brokers, racks int) *Cluster {
 
 func (c *Cluster) add(topic string, size int64, lists ...[]int32) {
 	for i, replicas := range lists {
-		c.Partitions = append(c.Partitions, Partition{TopicPartition: wire.TopicPartition{Topic: topic, Partition: int32(i)},
+		c.Partitions = append(c.Partitions, Partition{Topic: topic, Partition: int32(i),
 			Replicas: replicas, ISR: replicas, Leader: replicas[0], Size: size})
 	}
 }

@@ -48,7 +48,7 @@ func (b *backend) Metadata(context.Context) (*balance.Cluster, error) {
 	for _, t := range b.o.Metadata.Topics() {
 		for _, p := range t.Partitions {
 			if len(p.Replicas) > 0 {
-				c.Partitions = append(c.Partitions, balance.Partition{TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: p.Index},
+				c.Partitions = append(c.Partitions, balance.Partition{Topic: t.Name, Partition: p.Index,
 					Replicas: p.Replicas, ISR: p.ISR, Offline: p.Offline, Leader: p.Leader, TopicID: t.ID})
 			}
 		}

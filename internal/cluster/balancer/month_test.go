@@ -84,8 +84,8 @@ func (m *month) createTopic(t *topic, partitions, factor int, rate int64) *topic
 
 	for i := range partitions {
 		p := &partition{
-			TopicPartition: wire.TopicPartition{Topic: t.name, Partition: int32(i)},
-			topic:          t, rate: rate * (75 + m.rng.Int64N(50)) / 100, chosen: map[int32]*disk{},
+			Topic: t.name, Partition: int32(i),
+			topic: t, rate: rate * (75 + m.rng.Int64N(50)) / 100, chosen: map[int32]*disk{},
 		}
 		for j := range factor {
 			p.replicas = append(p.replicas, open[(first+i*factor+j)%len(open)].id)

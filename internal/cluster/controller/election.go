@@ -58,11 +58,9 @@ func (c *Controller) startCheck() {
 	e := election{zk: c.opts.ZooKeeper, brokerID: c.opts.BrokerID, now: func() int64 { return c.opts.Now().UnixMilli() },
 		active: c.term != nil, health: c.health, warn: c.opts.Logger.Warn, info: c.opts.Logger.Info,
 		eligibility: c.opts.IBP >= config.V2_7IV2}
-	c.work.Add(1)
-	go func() {
-		defer c.work.Done()
+	c.work.Go(func() {
 		found <- e.check(c.ctx)
-	}()
+	})
 }
 
 // endCheck waits for the in-flight check of an expired session, discards its result

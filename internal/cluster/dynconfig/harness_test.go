@@ -120,7 +120,7 @@ func advance(d time.Duration) {
 // props parses "key=value key=value".
 func props(text string) map[string]string {
 	m := map[string]string{}
-	for _, pair := range strings.Fields(text) {
+	for pair := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(pair, "=")
 		m[key] = value
 	}

@@ -95,7 +95,7 @@ func (w *Watcher) Topic(name string) *config.Topic {
 	w.mu.Lock()
 	t := w.mu.topics[name]
 	if t == nil {
-		t = &topic{stored: stored{err: errNoConfig}}
+		t = &topic{err: errNoConfig}
 		w.mu.topics[name] = t
 	}
 	before := *t

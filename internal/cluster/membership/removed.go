@@ -146,8 +146,8 @@ func (m *Member) readRemovals(ctx context.Context, names []string, replicas *rep
 		if err != nil {
 			continue // the record of a whole topic
 		}
-		r := removal{topicID: id, path: znode.DeletedReplicasPath(m.id) + "/" + name}
-		r.Partition = partition
+		r := removal{topicID: id, path: znode.DeletedReplicasPath(m.id) + "/" + name,
+			Partition: partition}
 		listed = append(listed, r)
 		paths = append(paths, r.path)
 	}

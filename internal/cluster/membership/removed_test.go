@@ -29,7 +29,7 @@ func TestARemovedReplicaIsDeletedOnlyWithoutDoubt(t *testing.T) {
 		f := removalFacts{
 			broker: 3, hasLog: true, logEpoch: 2, leaderLive: true, announced: true,
 			assignment: &znode.Assignment{Replicas: []int32{1, 2}},
-			state:      &versionedState{PartitionState: znode.PartitionState{Leader: 1, LeaderEpoch: 5, ISR: []int32{1, 2}}},
+			state:      &versionedState{Leader: 1, LeaderEpoch: 5, ISR: []int32{1, 2}},
 		}
 		tc.change(&f)
 		if got := f.action(); got != tc.want {

@@ -20,7 +20,7 @@ func TestAConflictFailsTheWritesOfItsOwnBatchOnly(t *testing.T) {
 	for conflicting, topic := range []string{"a", "b", "c", "d", "e"} {
 		fences := make([]fence, partitions)
 		for i := range fences {
-			fences[i] = fence{assignment: assignment{TopicPartition: wire.TopicPartition{Topic: topic, Partition: int32(i)}}, state: after}
+			fences[i] = fence{Topic: topic, Partition: int32(i), state: after}
 			_, _, err := b.member.zk.CreateRecursive(t.Context(), znode.StatePath(topic, int32(i)), before.Encode(), zookeeper.Persistent)
 			b.must(err)
 		}

@@ -3,6 +3,7 @@ package mover
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -61,9 +62,7 @@ func (t *throttles) room(ctx context.Context, running []balance.Move) (listRoom,
 	}
 
 	taken := listRoom{}
-	for topic, bytes := range t.operatorBytes {
-		taken[topic] = bytes
-	}
+	maps.Copy(taken, t.operatorBytes)
 	for _, move := range running {
 		taken[move.Topic] += listBytes(move)
 	}

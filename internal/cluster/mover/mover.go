@@ -154,8 +154,8 @@ func (m *Mover) adopt(ctx context.Context, now time.Time, c *balance.Cluster) er
 	for i := range c.Partitions {
 		p := &c.Partitions[i]
 		if named[p.TopicPartition] && p.Reassigning() {
-			m.launch(now, p, flight{Move: balance.Move{Topic: p.Topic, Partition: p.Partition, To: p.Replicas,
-				From: slices.Concat(balance.Without(p.Replicas, p.Adding), p.Removing), Bytes: p.Size * int64(len(p.Adding))}})
+			m.launch(now, p, flight{Topic: p.Topic, Partition: p.Partition, To: p.Replicas,
+				From: slices.Concat(balance.Without(p.Replicas, p.Adding), p.Removing), Bytes: p.Size * int64(len(p.Adding))})
 		}
 		for _, l := range p.Logs {
 			if from := p.Log(l.Broker, false); l.Future && from != nil && m.throttles.rate != 0 {
@@ -280,7 +280,7 @@ func (m *Mover) track(now time.Time, c *balance.Cluster) {
 
 	for i := range c.Partitions {
 		if p := &c.Partitions[i]; p.Reassigning() && m.flights[flightKey{p.TopicPartition, -1}] == nil {
-			m.foreign[p.TopicPartition] = &flight{Move: balance.Move{To: p.Replicas}, seen: now}
+			m.foreign[p.TopicPartition] = &flight{To: p.Replicas, seen: now}
 		}
 	}
 	maps.DeleteFunc(m.foreign, func(tp wire.TopicPartition, f *flight) bool {
@@ -329,7 +329,7 @@ func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error 
 	for _, move := range moves {
 		if key := (flightKey{move.TopicPartition(), -1}); err == nil && rejected[key.TopicPartition] == nil {
 			f := m.flights[key]
-			m.foreign[key.TopicPartition] = &flight{Move: balance.Move{To: f.From}, seen: f.seen}
+			m.foreign[key.TopicPartition] = &flight{To: f.From, seen: f.seen}
 			delete(m.flights, key)
 		}
 	}

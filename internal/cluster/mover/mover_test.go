@@ -32,7 +32,7 @@ func newModel(t *testing.T, partitions int32) *model {
 	}
 	for p := range partitions {
 		m.cluster.Partitions = append(m.cluster.Partitions, balance.Partition{
-			TopicPartition: wire.TopicPartition{Topic: "t", Partition: p}, Replicas: []int32{0}, ISR: []int32{0}, Size: 1000})
+			Topic: "t", Partition: p, Replicas: []int32{0}, ISR: []int32{0}, Size: 1000})
 	}
 	return m
 }

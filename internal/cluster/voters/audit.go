@@ -25,9 +25,7 @@ func (c *conn) record(h wire.Header, in kmsg.Request, out kmsg.Response) {
 	}
 
 	e := audit.Event{
-		Actor: audit.Actor{
-			Principal: c.principal(), Address: c.RemoteAddr().String(), Listener: c.listener, ClientID: string(h.ClientID),
-		},
+		Principal: c.principal(), Address: c.RemoteAddr().String(), Listener: c.listener, ClientID: string(h.ClientID),
 		Action: kmsg.NameForKey(h.Key), ResourceType: "voter", Resource: fmt.Sprint(voter),
 		Outcome: audit.Failed, Error: code.String(),
 	}

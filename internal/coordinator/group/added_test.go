@@ -136,7 +136,7 @@ func TestWhatComesBeforeTheStartOfAnAddedPartition(t *testing.T) {
 		"a commit without a place": {func(b *bench) { b.commitOffsets("g", -1, 1) }, map[int32]int64{0: 5}},
 		"an open transaction": {func(b *bench) {
 			key, value := offsetKey("g", "in", 1), offsetValue(&offset{offset: 9, expireTime: -1})
-			b.expect("error", b.m.Replay(coordinator.Entry{Record: coordinator.Record{Key: key, Value: value}, Transactional: true}), nil)
+			b.expect("error", b.m.Replay(coordinator.Entry{Key: key, Value: value, Transactional: true}), nil)
 		}, map[int32]int64{0: 5}},
 		"the deletion of an offset that the count has passed": {func(b *bench) {
 			b.commitOffsets("g", 6, 1)
@@ -181,7 +181,7 @@ func TestADeletionInAnAddedPartitionSupersedesNoTransaction(t *testing.T) {
 	b.topics["in"] = 2
 
 	key, value := offsetKey("g", "in", 0), offsetValue(&offset{offset: 9, known: 1, expireTime: -1})
-	pending := coordinator.Entry{Record: coordinator.Record{Key: key, Value: value}, Transactional: true, Position: 1 << 20}
+	pending := coordinator.Entry{Key: key, Value: value, Transactional: true, Position: 1 << 20}
 	b.expect("error", b.m.Replay(pending), nil)
 	b.expect("code during the transaction", b.deleteOffsets("g", 1), wire.CoordinatorLoadInProgress)
 

@@ -64,7 +64,7 @@ func (w *world) beat(from client, a arguments) {
 	}
 	if has, ok := a.options["has"]; ok || r.MemberEpoch == 0 {
 		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-		for _, word := range strings.Split(has, ",") {
+		for word := range strings.SplitSeq(has, ",") {
 			if topic, p, _ := tp(word); topic != "" {
 				r.Topics = append(r.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: topicID(topic), Partitions: []int32{p}})
 			}

@@ -28,8 +28,8 @@ func TestAnOriginFollowsKafkasValue(t *testing.T) {
 
 func TestACopyAgesFromItsOwnCommit(t *testing.T) {
 	b := newBench(t, map[string]int32{"t": 2})
-	copied := StoredOffset{TopicPartition: wire.TopicPartition{Topic: "t"}, Offset: 7, Origin: Copied}
-	own := StoredOffset{TopicPartition: wire.TopicPartition{Topic: "t", Partition: 1}, Offset: 7}
+	copied := StoredOffset{Topic: "t", Offset: 7, Origin: Copied}
+	own := StoredOffset{Topic: "t", Partition: 1, Offset: 7}
 	// edit returns what the group had before.
 	edit := func(changes ...StoredOffset) (before map[wire.TopicPartition]StoredOffset) {
 		editor := func(committed map[wire.TopicPartition]StoredOffset, _ bool) []StoredOffset {

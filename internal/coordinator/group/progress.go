@@ -78,7 +78,7 @@ func (m *Machine) positionsOf(g *group, now int64) (all []Position) {
 			}
 			committedAt = max(committedAt, o.commitTime)
 			all = append(all, Position{
-				TopicPartition: wire.TopicPartition{Topic: topic, Partition: index}, TopicID: id,
+				Topic: topic, Partition: index, TopicID: id,
 				Offset: o.offset, InTransaction: g.hasTxnOffset(topic, index),
 			})
 		}

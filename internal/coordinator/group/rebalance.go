@@ -72,8 +72,8 @@ func (m *Machine) joinPhaseOver(g *group, now time.Time, out *coordinator.Effect
 func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects) {
 	out.Stop(joinOf(g))
 	g.initial = false
-	for i := len(g.order) - 1; i >= 0; i-- {
-		if member := g.order[i]; member.join == nil && member.instance == nil {
+	for _, member := range slices.Backward(g.order) {
+		if member.join == nil && member.instance == nil {
 			member.cause(reasonJoinTimeout, nil).logRemoval(out, g)
 			out.Stop(sessionOf(g, member.id))
 			g.remove(member.id)
@@ -137,8 +137,8 @@ func (m *Machine) syncPhaseOver(g *group, now time.Time, out *coordinator.Effect
 	if g.state != completing && g.state != stable || len(g.toSync) == 0 {
 		return
 	}
-	for i := len(g.order) - 1; i >= 0; i-- {
-		member := g.order[i]
+	for _, member := range slices.Backward(g.order) {
+
 		if _, ok := g.toSync[member.id]; ok {
 			member.cause(reasonSyncTimeout, nil).logRemoval(out, g)
 			out.Stop(sessionOf(g, member.id))

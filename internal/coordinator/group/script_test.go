@@ -140,7 +140,7 @@ func (w *world) join(from client, a arguments) {
 	r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = a.millis("session", "10s"), a.millis("rebalance", "20s")
 	metadata := kmsg.NewConsumerMemberMetadata()
 	metadata.Topics = strings.Split(a.or("topics", "t"), ",")
-	for _, p := range strings.Split(a.or("protocols", "range"), ",") {
+	for p := range strings.SplitSeq(a.or("protocols", "range"), ",") {
 		if p != "" {
 			r.Protocols = append(r.Protocols, kmsg.JoinGroupRequestProtocol{Name: p, Metadata: metadata.AppendTo(nil)})
 		}
@@ -152,7 +152,7 @@ func (w *world) sync(from client, a arguments) {
 	r := kmsg.NewPtrSyncGroupRequest()
 	r.Version, r.Group, r.MemberID, r.InstanceID = 5, a.or("group", "g"), a.or("member", string(from)+"-1"), a.instance()
 	r.Generation = int32(a.number("generation", 1))
-	for _, pair := range strings.Split(a.or("assign", ""), ",") {
+	for pair := range strings.SplitSeq(a.or("assign", ""), ",") {
 		if id, text, ok := strings.Cut(pair, ":"); ok {
 			r.GroupAssignment = append(r.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: id, MemberAssignment: []byte(text)})
 		}

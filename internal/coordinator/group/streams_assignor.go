@@ -88,7 +88,7 @@ func newTaskAssignor(threads []*thread) *taskAssignor {
 	for i, t := range threads {
 		p := byID[t.processID]
 		if p == nil {
-			p = &assignedProcess{load: load{capacity: 1, rank: i}}
+			p = &assignedProcess{capacity: 1, rank: i}
 			byID[t.processID] = p
 			a.processes.insert(p)
 		}

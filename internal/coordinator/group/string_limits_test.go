@@ -47,7 +47,7 @@ func TestStringsThatNoRecordCanHoldAreRejected(t *testing.T) {
 	edit := func(w *world, group, metadata string) wire.Code {
 		w.M.c.MaxMetadata = 1 << 20
 		editor := func(map[wire.TopicPartition]StoredOffset, bool) []StoredOffset {
-			return []StoredOffset{{TopicPartition: wire.TopicPartition{Topic: "t"}, Metadata: metadata, Origin: Copied}}
+			return []StoredOffset{{Topic: "t", Metadata: metadata, Origin: Copied}}
 		}
 		w.Step(func() { w.M.EditOffsets(group, editor, client("c"), w.Now, &w.Out) })
 		return w.Out.Replies[0].Response.(wire.Code)

@@ -96,7 +96,7 @@ func TestNobodyReadsTheOffsetOfAnEarlierTopic(t *testing.T) {
 		}, second, []int64{100}},
 		"a link's copy": {func(b *bench) {
 			edit := func(map[wire.TopicPartition]StoredOffset, bool) []StoredOffset {
-				return []StoredOffset{{TopicPartition: wire.TopicPartition{Topic: "in"}, Offset: 100, Origin: Copied}}
+				return []StoredOffset{{Topic: "in", Offset: 100, Origin: Copied}}
 			}
 			b.do(func(out *coordinator.Effects) { b.m.EditOffsets("g", edit, client("c"), b.now, out) })
 		}, second, []int64{100}},

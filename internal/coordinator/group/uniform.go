@@ -129,7 +129,7 @@ func newShares(topics map[string]topicShape, members []subscriber) ([]*share, ma
 		if i == 0 || !slices.Equal(members[i].topics, members[i-1].topics) {
 			c = cohortOf(members[i].shapes(topics), bySubscription, byID)
 		}
-		shares[i] = &share{load: load{capacity: 1, rank: i}, cohort: c}
+		shares[i] = &share{capacity: 1, rank: i, cohort: c}
 		c.shares.insert(shares[i])
 	}
 

@@ -50,7 +50,7 @@ func newPlainShares(topics map[string]topicShape, members []subscriber) ([]*plai
 				byTopic[t.id] = append(byTopic[t.id], c)
 			}
 		}
-		shares[i] = &plainShare{load: load{capacity: 1, rank: i}, cohort: c}
+		shares[i] = &plainShare{capacity: 1, rank: i, cohort: c}
 		c.shares.insert(shares[i])
 	}
 	return shares, byTopic

@@ -239,11 +239,10 @@ func (r *Reconciler) findOpen(coordinatorLost bool) (found []finding) {
 		}
 		lostBefore := r.lostBefore(p)
 		for _, open := range p.Log().OpenTransactions(coordinatorLost || lostBefore > 0) {
-			f := finding{start: open.TxnStart, Open: txn.Open{
-				Producer:  coordinator.Producer{ID: open.ID, Epoch: open.Epoch},
+			f := finding{start: open.TxnStart,
+				ID: open.ID, Epoch: open.Epoch,
 				Partition: p.TopicPartition,
-				Suspect:   beganBefore(p, open, lostBefore),
-			}}
+				Suspect:   beganBefore(p, open, lostBefore)}
 
 			since, seen := r.firstSeen[f.key()]
 			if !seen {
@@ -283,8 +282,8 @@ func (r *Reconciler) writeMarkers(ctx context.Context, found []finding) {
 		}
 
 		marker := coordinator.Marker{
-			Producer: coordinator.Producer{ID: f.ID, Epoch: f.verdict.Epoch},
-			Commit:   commit,
+			ID: f.ID, Epoch: f.verdict.Epoch,
+			Commit: commit,
 			// The partition's own value can neither be fenced nor fence the real coordinator.
 			CoordinatorEpoch: max(open.CoordinatorEpoch, 0),
 			Bumped:           f.verdict.Epoch > f.Epoch,

@@ -33,7 +33,7 @@ func ReadExtent(k delivery.Key, apply func(*Op) Result) (Extent, wire.Code) {
 		}
 	}
 
-	state := apply(&Op{Kind: Read, Key: k, Stored: delivery.Stored{LeaderEpoch: summary.LeaderEpoch}})
+	state := apply(&Op{Kind: Read, Key: k, LeaderEpoch: summary.LeaderEpoch})
 	if state.Code != wire.None {
 		return Extent{}, state.Code
 	}

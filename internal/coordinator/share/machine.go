@@ -162,7 +162,7 @@ func (m *Machine) apply(op *Op, now time.Time, out *coordinator.Effects) Result 
 		}
 		return Result{}
 	case op.Kind == Summarize && s == nil:
-		return Result{Stored: delivery.Stored{Start: -1, Complete: -1}}
+		return Result{Start: -1, Complete: -1}
 	case op.Kind == Summarize:
 		summary := delivery.Stored{StateEpoch: s.StateEpoch, LeaderEpoch: max(0, s.LeaderEpoch), Start: s.Start, Complete: s.Complete}
 		return Result{Stored: summary, BehindFailed: s.behindFailed()}
@@ -225,7 +225,7 @@ func initialize(op *Op, s *stored, now time.Time, out *coordinator.Effects) Resu
 	case s != nil && op.StateEpoch == s.StateEpoch: // invariant 3
 		return Result{}
 	}
-	fresh := stored{Stored: delivery.Stored{StateEpoch: op.StateEpoch, LeaderEpoch: -1, Start: max(-1, op.Start)}, created: now.UnixMilli()}
+	fresh := stored{StateEpoch: op.StateEpoch, LeaderEpoch: -1, Start: max(-1, op.Start), created: now.UnixMilli()}
 	out.Append(encodeKey(snapshotKey, op.Key), encodeValue(snapshotKey, &fresh, now.UnixMilli()))
 	return Result{}
 }

@@ -26,7 +26,7 @@ type End struct {
 // whether a failed Produce has begun one.
 func (m *Machine) EndAndBump(r End, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	reject := func(code wire.Code) {
-		out.Reply(from, Initialized{Code: code, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
+		out.Reply(from, Initialized{Code: code, ID: noProducer, Epoch: noEpoch})
 	}
 
 	// The sender's transaction has already ended under a bumped epoch: either the response was
@@ -45,9 +45,9 @@ func (m *Machine) EndAndBump(r End, from coordinator.Caller, now time.Time, out 
 			s := t.stored
 			s.producer, s.epoch, s.rotated, s.other, s.update = r.Fresh, 0, true, s.producer, now.UnixMilli()
 			m.write(t, s, out)
-			out.Reply(from, Initialized{Producer: coordinator.Producer{ID: r.Fresh}})
+			out.Reply(from, Initialized{ID: r.Fresh})
 		default:
-			out.Reply(from, Initialized{Producer: coordinator.Producer{ID: t.producer, Epoch: t.epoch}})
+			out.Reply(from, Initialized{ID: t.producer, Epoch: t.epoch})
 		}
 		return
 	}

@@ -120,7 +120,7 @@ func TestAGapInTheLogMayHideAnAbort(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		got := m.judge(m.ids["x"], Open{Producer: coordinator.Producer{ID: 7}, Suspect: true})
+		got := m.judge(m.ids["x"], Open{ID: 7, Suspect: true})
 		if got.Outcome != want {
 			t.Errorf("commit at position %d: %v, want %s", lastPosition, got, want)
 		}

@@ -41,7 +41,7 @@ func TestRecordsAreKafkas(t *testing.T) {
 			} else if !bytes.Equal(again, r.Value) {
 				t.Errorf("%s: encoding of %+v = %x, want Kafka's %x", version, s, again, r.Value)
 			}
-			return m.Replay(coordinator.Entry{Record: coordinator.Record{Key: r.Key, Value: r.Value}})
+			return m.Replay(coordinator.Entry{Key: r.Key, Value: r.Value})
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -44,7 +44,7 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 	}
 
 	reject := func(code wire.Code) {
-		out.Reply(from, Initialized{Code: code, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
+		out.Reply(from, Initialized{Code: code, ID: noProducer, Epoch: noEpoch})
 	}
 
 	// Once a producer id is retired, the sender counts as a new producer: the records that could
@@ -107,7 +107,7 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 
 	m.ids[t.id] = t
 	m.write(t, s, out)
-	out.Reply(from, Initialized{Producer: coordinator.Producer{ID: s.producer, Epoch: s.epoch}})
+	out.Reply(from, Initialized{ID: s.producer, Epoch: s.epoch})
 }
 
 // check validates the sender of a request.

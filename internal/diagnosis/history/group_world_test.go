@@ -60,7 +60,7 @@ func newGroupWorld(t *testing.T, retention time.Duration) (*groupWorld, *worldGr
 }
 
 func (w *groupWorld) addGroup(id string) *worldGroup {
-	g := &worldGroup{w: w, Progress: group.Progress{ID: id}}
+	g := &worldGroup{w: w, ID: id}
 	g.commit(0)
 	w.groups = append(w.groups, g)
 	return g

@@ -93,7 +93,7 @@ func (r *rig) appendToFile(path, text string) {
 func (r *rig) changeTopic(topic string, values ...audit.Value) {
 	r.pass(time.Millisecond)
 	r.Audited(audit.Event{
-		Actor:  audit.Actor{Principal: "User:bob", Address: "192.0.2.1:5000"},
+		Principal: "User:bob", Address: "192.0.2.1:5000",
 		Action: "IncrementalAlterConfigs", ResourceType: "topic", Resource: topic, Values: values, Outcome: audit.Success,
 	})
 }

@@ -139,7 +139,7 @@ func (im *image) applyConfig(m *message) error {
 	if !ok {
 		return fmt.Errorf("config resource type %d is unknown; %w", resource, errUnknown)
 	}
-	e := znode.ConfigEntity{Type: kind, EntityName: znode.EntityName{Name: name, Default: name == ""}}
+	e := znode.ConfigEntity{Type: kind, Name: name, Default: name == ""}
 	im.setConfig(e, key, string(value), value != nil)
 	return nil
 }

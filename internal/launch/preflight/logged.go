@@ -3,6 +3,7 @@ package preflight
 import (
 	"context"
 	"log/slog"
+	"strings"
 )
 
 // loggedFindings is a log handler that collects the warnings a component would
@@ -16,10 +17,11 @@ func (l loggedFindings) WithAttrs([]slog.Attr) slog.Handler { return l }
 func (l loggedFindings) WithGroup(string) slog.Handler      { return l }
 
 func (l loggedFindings) Handle(_ context.Context, r slog.Record) error {
-	text := r.Message
+	var text strings.Builder
+	text.WriteString(r.Message)
 	for a := range r.Attrs {
-		text += ", " + a.String()
+		text.WriteString(", " + a.String())
 	}
-	l.into.addf("", "%s", text)
+	l.into.addf("", "%s", text.String())
 	return nil
 }

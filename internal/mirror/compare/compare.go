@@ -8,7 +8,6 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
-	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -169,5 +168,5 @@ func (c *comparison) isCopy(name string) bool {
 }
 
 func step(code, topic, text string, command ...string) state.Step {
-	return state.Step{Code: code, Topic: topic, Remedy: problem.Remedy{Text: text, Command: command}}
+	return state.Step{Code: code, Topic: topic, Text: text, Command: command}
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"barnabas/internal/mirror"
-	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,7 +58,7 @@ func offsetsOf(g kmsg.OffsetFetchResponseGroup) (offsets []mirror.Offset, comple
 			if p.ErrorCode != 0 {
 				return nil, false
 			}
-			o := mirror.Offset{TopicPartition: wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: p.Offset}
+			o := mirror.Offset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset}
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}

@@ -10,7 +10,7 @@ import (
 // parseReaders reads ACLs such as "+report:*" and "-report:pay*", which allow and deny reading.
 func parseReaders(text string) ACLs {
 	all := ACLs{}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		user, topic, _ := strings.Cut(word[1:], ":")
 		b := ACL{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: topic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 			Principal: "User:" + user, Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow}

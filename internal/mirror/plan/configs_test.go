@@ -16,7 +16,7 @@ func TestATakeoverOnlyRaisesRetention(t *testing.T) {
 	}
 	parse := func(text string) map[string]string {
 		configs := map[string]string{}
-		for _, pair := range strings.Fields(text) {
+		for pair := range strings.FieldsSeq(text) {
 			key, value, _ := strings.Cut(pair, "=")
 			configs[key] = value
 		}

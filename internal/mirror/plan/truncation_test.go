@@ -29,7 +29,7 @@ func TestTheSearchFindsEveryPointOfDivergence(t *testing.T) {
 
 func batchOf(t *testing.T, o record.BatchOptions, last int64, values string) record.Batch {
 	b := record.NewBuilder(o)
-	for _, value := range strings.Fields(values) {
+	for value := range strings.FieldsSeq(values) {
 		b.Append(1, nil, []byte(value))
 	}
 	b.KeepLastOffset(last)

@@ -31,7 +31,7 @@ func fold(members []Client) Client {
 		return members[0]
 	}
 
-	sum := Client{Report: table.Report{Identity: members[0].Identity, IdleMs: members[0].IdleMs, Failures: []table.Failure{}}}
+	sum := Client{Identity: members[0].Identity, IdleMs: members[0].IdleMs, Failures: []table.Failure{}}
 	var addresses, software []string
 	for _, c := range members {
 		sum.addCounts(c.Report)

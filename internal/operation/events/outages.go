@@ -28,7 +28,7 @@ func findOutages(records []record, slack int64) (outages []Event, rest []record)
 
 		a := latest[r.Resource]
 		if a == nil || !a.includes(r, slack) {
-			a = &absence{Event: Event{Time: r.Time, Kind: Unreachable, Resource: r.Resource}}
+			a = &absence{Time: r.Time, Kind: Unreachable, Resource: r.Resource}
 			absences = append(absences, a)
 			latest[r.Resource] = a
 		}

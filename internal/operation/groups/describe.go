@@ -243,8 +243,7 @@ func consumerProtocolGroups(ctx context.Context, k *kgo.Client, described kadm.D
 
 	found, err := kadm.NewClient(k).DescribeConsumerGroups(ctx, dead...)
 	failures := []error{err}
-	var shards *kadm.ShardErrors
-	if errors.As(err, &shards) {
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
 		failures = nil
 		for _, shard := range shards.Errs {
 			failures = append(failures, shard.Err)

@@ -22,7 +22,7 @@ func threePartitions() Bounds {
 func progressAt(group string, offsets ...int64) Progress {
 	progress := Progress{Group: group}
 	for p, at := range offsets {
-		progress.Offsets.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: "t", Partition: int32(p), At: at}})
+		progress.Offsets.Add(kadm.OffsetResponse{Topic: "t", Partition: int32(p), At: at})
 	}
 	return progress
 }

@@ -101,7 +101,7 @@ func shareProgress(g kmsg.DescribeShareGroupOffsetsResponseGroup) Progress {
 			if err != nil && p.StartOffset < 0 && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 				return Progress{Group: g.GroupID, IsShare: true, Err: unknownOffset(g.GroupID, t.Topic, p.Partition, err)}
 			}
-			progress.Offsets.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: t.Topic, Partition: p.Partition, At: p.StartOffset}})
+			progress.Offsets.Add(kadm.OffsetResponse{Topic: t.Topic, Partition: p.Partition, At: p.StartOffset})
 
 			lag := max(0, p.Lag)
 			if err != nil || p.StartOffset >= 0 && p.Lag < 0 {

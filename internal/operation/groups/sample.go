@@ -171,7 +171,7 @@ func (s *sample) findRecords(ctx context.Context, k *kgo.Client, fetch records.F
 		}
 		leader := meta.Topics[p.Topic].Partitions[p.Partition].Leader
 		span := records.Span{Topic: p.Topic, Partition: p.Partition, Leader: leader, From: p.next(), To: p.stable}
-		search := records.Search{Selection: records.Selection{CommittedOnly: true}, Fetch: fetch}
+		search := records.Search{CommittedOnly: true, Fetch: fetch}
 		hasRecord := false
 		err = search.Forward(ctx, &span, func(r records.Record) bool {
 			s.partitions[i].nextRecord = r.Offset

@@ -112,7 +112,7 @@ func DescribeShare(ctx context.Context, k *kgo.Client, name string) (ShareReport
 func (r *ShareReport) StartOffsets() kadm.OffsetResponses {
 	starts := kadm.OffsetResponses{}
 	for _, o := range r.Offsets {
-		starts.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Start}})
+		starts.Add(kadm.OffsetResponse{Topic: o.Topic, Partition: o.Partition, At: o.Start})
 	}
 	return starts
 }

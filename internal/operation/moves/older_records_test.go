@@ -106,7 +106,7 @@ func (l mockLeader) checkRemoval(t *testing.T, removed int32, status *mover.Stat
 
 func TestAPlanKeepsTheFollowersOfALeaderThatLacksOlderRecords(t *testing.T) {
 	reports := func(code problem.Code, resource problem.Resource, cause string) mockLeader {
-		return mockLeader{findings: []survey.Finding{{Problem: problem.Problem{Code: code, Resource: resource, Cause: cause}}}}
+		return mockLeader{findings: []survey.Finding{{Code: code, Resource: resource, Cause: cause}}}
 	}
 	lacks := func(topic, partition string) mockLeader {
 		return reports("leader-lacks-older-records", problem.Topic(topic), "broker 1 leads "+partition+" from offset 6 on")

@@ -151,7 +151,7 @@ func (b Batch) eachV2(limit int, f func(*Record) error) error {
 
 	r := new(Record)
 	at := 0
-	for i := int32(0); i < count; i++ {
+	for i := range count {
 		timestampDelta, offsetDelta, next := parseV2(p, at, r)
 		if next < 0 {
 			return badRecord(p, at, i)

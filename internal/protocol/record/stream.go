@@ -151,7 +151,7 @@ func (f *fields) skip(n int32) {
 }
 
 func (w *walk) runStream(in *stream, count int32) error {
-	for i := int32(0); i < count; i++ {
+	for i := range count {
 		f := fields{in: in.buf}
 		n := f.varint()
 		if f.left < -5 {

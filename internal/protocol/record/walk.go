@@ -27,7 +27,7 @@ func newWalk(baseTimestamp int64) walk {
 // run walks count records that fill p.
 func (w *walk) run(p []byte, count int32) error {
 	at := 0
-	for i := int32(0); i < count; i++ {
+	for i := range count {
 		delta, keyed, next := parseFast(p, at, i)
 		if next < 0 {
 			var err error

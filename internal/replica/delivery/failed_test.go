@@ -55,7 +55,7 @@ func TestOnlyTheFailedRecordsBelowTheLogStartAreDropped(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	l.p.dropDeleted([]Letter{{Range: Range{First: 0, Last: 2}}})
+	l.p.dropDeleted([]Letter{{First: 0, Last: 2}})
 
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()

@@ -20,7 +20,7 @@ func TestASteadyFlowOfLettersDoesNotHideTheirFailure(t *testing.T) {
 		p, writes, log := &Partition{Replica: &replica.Partition{}}, 0, slog.New(slog.DiscardHandler)
 		reject := func() {
 			w := &p.mu.w
-			w.push(span{Range: Range{First: w.end, Last: w.end, State: Archiving}})
+			w.push(span{First: w.end, Last: w.end, State: Archiving})
 			w.tidy()
 		}
 		p.m = NewManager(Options{

@@ -109,9 +109,9 @@ func permittedTypes(defaults *profile) []int32 {
 func encryptionTypes(list string, weak bool) (ids []int32) {
 	all := aesNames + " rc4-hmac des3-cbc-sha1-kd"
 	names := strings.NewReplacer(",", " ", "DEFAULT", all).Replace(cmp.Or(list, all))
-	for _, word := range strings.Fields(strings.ToLower(names)) {
+	for word := range strings.FieldsSeq(strings.ToLower(names)) {
 		family, remove := strings.CutPrefix(strings.TrimPrefix(word, "+"), "-")
-		for _, name := range strings.Fields(cmp.Or(typeFamilies[family], family)) {
+		for name := range strings.FieldsSeq(cmp.Or(typeFamilies[family], family)) {
 			id := etypeID.EtypeSupported(name)
 			if number, err := strconv.ParseInt(name, 10, 32); err == nil {
 				id = int32(number)
@@ -149,7 +149,7 @@ func (c settings) path(client, service string) (realms []string) {
 	if client == service {
 		return nil
 	}
-	for _, realm := range strings.Fields(strings.Join(c.paths.block(client).values[service], " ")) {
+	for realm := range strings.FieldsSeq(strings.Join(c.paths.block(client).values[service], " ")) {
 		if realm != "." && realm != service {
 			realms = append(realms, realm)
 		}

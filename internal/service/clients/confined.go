@@ -51,7 +51,7 @@ func (c *Client) confine(caller command.Caller, whole Report) (reports []Report)
 	c.mu.Unlock()
 
 	named := Report{Identity: c.id, Software: whole.Software, OnlyFailures: true}
-	outside := Report{Identity: Identity{Outside: true}, OnlyFailures: true}
+	outside := Report{Outside: true, OnlyFailures: true}
 	for _, f := range whole.Failures {
 		switch {
 		case c.id.Unauthenticated || !caller.SeesInside(f.ResourceType, f.Resource):

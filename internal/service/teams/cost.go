@@ -51,7 +51,7 @@ func costOf(topic string, s Shape) cost {
 	if s.Partitions == 0 {
 		return cost{}
 	}
-	k := cost{Total: Total{Partitions: int64(s.Partitions)}, segmentShortfall: max(0, leastSegmentBytes-s.Config.SegmentBytes)}
+	k := cost{Partitions: int64(s.Partitions), segmentShortfall: max(0, leastSegmentBytes-s.Config.SegmentBytes)}
 	if keepsState(topic, s.Config) {
 		return k
 	}

@@ -119,7 +119,7 @@ func decodeTopic(c *config.Broker, assignment, overrides zookeeper.Read) (stored
 		return storedTopic{}, err
 	}
 
-	t := storedTopic{Shape: Shape{Partitions: len(decoded.Partitions)}, factors: make(map[int32]int, len(decoded.Partitions))}
+	t := storedTopic{Partitions: len(decoded.Partitions), factors: make(map[int32]int, len(decoded.Partitions))}
 	for id, p := range decoded.Partitions {
 		t.factors[id] = len(p.Replicas) - len(p.Removing)
 		t.Replicas += t.factors[id]

@@ -80,7 +80,7 @@ type Plan struct {
 
 // NewPlan compares a directory with its manifest, which is nil if there is none or it is corrupt.
 func NewPlan(m *Manifest, d Directory) Plan {
-	p := planner{Directory: d, Plan: Plan{Deleted: d.Start}}
+	p := planner{Directory: d, Deleted: d.Start}
 	if m != nil && d.Owned {
 		p.Deleted = max(d.Start, m.Deleted)
 		p.owned(m)

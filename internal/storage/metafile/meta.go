@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"sort"
 	"strconv"
@@ -131,9 +132,7 @@ func Write(fsys vfs.FS, dir string, found metaProperties, o Identity, now time.T
 	}
 
 	// The file's own values take precedence, so only the missing keys are added.
-	for k, v := range found {
-		want[k] = v
-	}
+	maps.Copy(want, found)
 	keys := make([]string, 0, len(want))
 	for k := range want {
 		keys = append(keys, k)

@@ -27,7 +27,7 @@ func ReadTopicID(fsys vfs.FS, path string) (wire.UUID, error) {
 		return wire.UUID{}, err
 	}
 	var version, id string
-	for _, line := range strings.Split(string(data), "\n") {
+	for line := range strings.SplitSeq(string(data), "\n") {
 		name, value, _ := strings.Cut(line, ":")
 		switch strings.TrimSpace(name) {
 		case "version":

@@ -37,7 +37,7 @@ type scan struct {
 // Scan is the first step of loading. It classifies the files, completes the swaps that a crash has
 // interrupted, and removes leftovers. It leaves alone what it does not know.
 func (d *Dir) Scan(tp wire.TopicPartition, log *slog.Logger) (Contents, error) {
-	s := scan{Contents: Contents{Mark: -1}, dir: d, partition: tp, log: log, firstCleaned: -1}
+	s := scan{Mark: -1, dir: d, partition: tp, log: log, firstCleaned: -1}
 	err := s.run()
 	return s.Contents, err
 }

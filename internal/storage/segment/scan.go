@@ -62,10 +62,7 @@ func (s *Scanner) Step() (bool, error) {
 	}
 
 	left := s.end - s.Next
-	need := int64(record.BatchHeaderSize)
-	if left < need {
-		need = left
-	}
+	need := min(left, int64(record.BatchHeaderSize))
 	if need < record.MinEntryPrefix {
 		return false, ErrTorn
 	}

@@ -274,9 +274,7 @@ func (m *Mem) SyncDir(name string) error {
 		return fail("sync", name, err)
 	}
 	n.syncedNames = make(map[string]*node, len(n.names))
-	for part, child := range n.names {
-		n.syncedNames[part] = child
-	}
+	maps.Copy(n.syncedNames, n.names)
 	return nil
 }
 

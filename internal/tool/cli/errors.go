@@ -45,8 +45,7 @@ func javaName(e *kerr.Error) string {
 
 // WithClass writes an error as Java's toString of its exception.
 func WithClass(err error) string {
-	var code *kerr.Error
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return javaName(code) + ": " + ErrorText(err)
 	}
 	return ErrorText(err)

@@ -42,14 +42,14 @@ func LooksPasted(word string) bool {
 // optionSpelledBy returns the option with the longest name that the first few parts spell, or "".
 func (c *Command) optionSpelledBy(parts []string) (found string) {
 	const mostParts = 8
-	var spelled string
+	var spelled strings.Builder
 	for _, part := range parts[:min(len(parts), mostParts)] {
 		name, _, hasValue := strings.Cut(part, "=")
-		spelled += withoutDashes(name)
+		spelled.WriteString(withoutDashes(name))
 		for _, o := range slices.Concat(c.Options, CommonOptions) {
 			// Without a dash, a letter is more likely a surplus name.
-			isAlias := LooksPasted(parts[0]) && slices.Contains(o.Aliases, spelled)
-			if spelled == withoutDashes(o.Name) || spelled == o.Short && spelled != "" || isAlias {
+			isAlias := LooksPasted(parts[0]) && slices.Contains(o.Aliases, spelled.String())
+			if spelled.String() == withoutDashes(o.Name) || spelled.String() == o.Short && spelled.String() != "" || isAlias {
 				found = o.Name
 			}
 		}

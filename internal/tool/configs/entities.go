@@ -222,7 +222,7 @@ func fetchQuotas(c *cli.Call, client *kgo.Client, list []entity) ([]quotas.Quota
 			case e.all:
 				part.MatchType = kmsg.QuotasMatchTypeDefault
 			case e.given:
-				part.MatchType, part.Match = kmsg.QuotasMatchTypeExact, kadm.StringPtr(e.name)
+				part.MatchType, part.Match = kmsg.QuotasMatchTypeExact, new(e.name)
 			}
 			filter.Parts = append(filter.Parts, part)
 		}
@@ -367,7 +367,7 @@ func planQuotas(c *cli.Call, client *kgo.Client, list []entity, limits map[strin
 			if q.kind == one.kind {
 				part := quotas.Part{Type: q.quota}
 				if !one.all {
-					part.Name = kadm.StringPtr(one.name)
+					part.Name = new(one.name)
 				}
 				e = append(e, part)
 			}

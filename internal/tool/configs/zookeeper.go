@@ -79,8 +79,7 @@ func configsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, list []e
 		delete(props, key)
 	}
 	if err := zkadmin.WriteConfig(ctx, zk, e, props, c.DryRun()); err != nil {
-		var bad config.Errors
-		if errors.As(err, &bad) {
+		if _, ok := errors.AsType[config.Errors](err); ok {
 			return cli.Terse("%s", cli.ErrorText(err))
 		}
 		return err

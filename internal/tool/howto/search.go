@@ -130,7 +130,7 @@ func (t Task) weigh(term string) (best int) {
 	for _, word := range split(t.Phrase) {
 		compare(word, inPhrase)
 	}
-	for _, word := range strings.Fields(t.Command) {
+	for word := range strings.FieldsSeq(t.Command) {
 		if word == strings.ToLower(word) && word != "barnabas" { // a placeholder says nothing about the task
 			compare(withoutPunctuation(word), inCommand)
 		}

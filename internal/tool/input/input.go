@@ -34,13 +34,14 @@ type Error struct {
 
 // Error returns FILE:LINE:COLUMN: CAUSE.
 func (e *Error) Error() string {
-	position := e.File
+	var position strings.Builder
+	position.WriteString(e.File)
 	for _, n := range []int{e.Line, e.Column} {
 		if n > 0 {
-			position += ":" + strconv.Itoa(n)
+			position.WriteString(":" + strconv.Itoa(n))
 		}
 	}
-	return position + ": " + e.Cause
+	return position.String() + ": " + e.Cause
 }
 
 // UnreadableError reports an input file that cannot be opened or read.

@@ -156,16 +156,14 @@ func runReassign(c *cli.Call) error {
 		return err
 	}
 
-	var code *operation.BrokerError
-	var bare *bareError
-	if errors.As(err, &bare) {
+	if bare, ok := errors.AsType[*bareError](err); ok {
 		fmt.Fprintln(c.Out, bare.Message)
 	} else if file, ok := errors.AsType[*input.Error](err); ok {
 		fmt.Fprintln(c.Out, "Error: "+file.Cause) // as Kafka's script, which has no position
 		fmt.Fprintln(c.Err, file)
 	} else if file, ok := errors.AsType[input.UnreadableError](err); ok {
 		fmt.Fprintln(c.Out, "Error: Unable to read file "+file.Path)
-	} else if errors.As(err, &code) {
+	} else if _, ok := errors.AsType[*operation.BrokerError](err); ok {
 		fmt.Fprintln(c.Out, "Error: "+cli.WithClass(err))
 	} else {
 		fmt.Fprintln(c.Out, "Error: "+cli.ErrorText(err))

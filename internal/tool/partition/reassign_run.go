@@ -313,7 +313,7 @@ func setRate(c *cli.Call, admin *kadm.Client, brokers map[int32]bool, rate int64
 	}
 	var changes []kadm.AlterConfig
 	for _, k := range keys {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: k, Value: kadm.StringPtr(strconv.FormatInt(rate, 10))})
+		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: k, Value: new(strconv.FormatInt(rate, 10))})
 	}
 	return altered(admin.AlterBrokerConfigs(c.Context, changes, slices.Sorted(maps.Keys(brokers))...))
 }

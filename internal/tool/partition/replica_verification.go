@@ -131,7 +131,7 @@ func (v *verification) findPartitions(pattern string) error {
 			if start.Err != nil {
 				return cli.Wrapf(start.Err, "topic %q, partition %d: %s", name, p.Partition, cli.ErrorText(start.Err))
 			}
-			v.partitions = append(v.partitions, &verifiedPartition{TopicPartition: wire.TopicPartition{Topic: name, Partition: p.Partition},
+			v.partitions = append(v.partitions, &verifiedPartition{Topic: name, Partition: p.Partition,
 				replicas: slices.Sorted(slices.Values(p.Replicas)), offset: starts[name][p.Partition].Offset})
 		}
 	}

@@ -51,7 +51,7 @@ func TestALaterBatchFollowsWhatHasChangedSinceThePlan(t *testing.T) {
 	}
 	for _, topic := range []string{"grown", "new", "raised", "recreated", "unchanged"} {
 		c.Partitions = append(c.Partitions, balance.Partition{
-			TopicPartition: wire.TopicPartition{Topic: topic}, TopicID: wire.NewUUID(), Replicas: []int32{0}, ISR: []int32{0},
+			Topic: topic, TopicID: wire.NewUUID(), Replicas: []int32{0}, ISR: []int32{0},
 		})
 	}
 	factors := map[string]int{"deleted": 3, "grown": 3, "raised": 3, "recreated": 3, "unchanged": 3}

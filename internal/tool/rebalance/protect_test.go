@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"barnabas/internal/cluster/balance"
-	"barnabas/internal/protocol/wire"
 )
 
 func TestProtectLowersNothingAndKeepsToTheDiskLimit(t *testing.T) {
@@ -18,8 +17,8 @@ func TestProtectLowersNothingAndKeepsToTheDiskLimit(t *testing.T) {
 	}
 	add := func(topic string, partition int32, size int64, replicas ...int32) {
 		c.Partitions = append(c.Partitions, balance.Partition{
-			TopicPartition: wire.TopicPartition{Topic: topic, Partition: partition},
-			Replicas:       replicas, ISR: replicas, Leader: replicas[0], Size: size,
+			Topic: topic, Partition: partition,
+			Replicas: replicas, ISR: replicas, Leader: replicas[0], Size: size,
 		})
 	}
 	add("_schemas", 0, 1, 0)

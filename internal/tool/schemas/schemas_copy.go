@@ -214,8 +214,8 @@ func (s *schemasCall) printCopy(r copyReport) error {
 		fmt.Fprintf(s.Err, "Nothing was copied, because the registries conflict:\n  %s\n"+
 			"Copy into an empty registry, or permanently delete these versions here if no record needs them.\n",
 			strings.Join(r.Conflicts, "\n  "))
-		nothing := copyReport{Source: r.Source, Subjects: r.Subjects, Versions: r.Versions, DryRun: r.DryRun}
-		nothing.Conflicts = r.Conflicts
+		nothing := copyReport{Source: r.Source, Subjects: r.Subjects, Versions: r.Versions, DryRun: r.DryRun,
+			Conflicts: r.Conflicts}
 		return cmp.Or(s.print(nothing, "%s", ""), cli.ErrReported)
 	}
 

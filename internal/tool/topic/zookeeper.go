@@ -240,7 +240,7 @@ func describeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, all kad
 		props := overrides[i]
 		t := topics.NewDescription(all[name], nil)
 		for _, key := range slices.Sorted(maps.Keys(props)) {
-			t.Configs = append(t.Configs, kadm.Config{Key: key, Value: kadm.StringPtr(props[key]), Source: kmsg.ConfigSourceDynamicTopicConfig})
+			t.Configs = append(t.Configs, kadm.Config{Key: key, Value: new(props[key]), Source: kmsg.ConfigSourceDynamicTopicConfig})
 		}
 		if r, ok := reportTopic(c, t, live); ok {
 			reports = append(reports, r)

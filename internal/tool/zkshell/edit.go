@@ -86,7 +86,7 @@ func (s *shell) complete(line string) (word string, choices []string) {
 	case len(before) == 0:
 		all = append(cli.SortedKeys(shellCommands), "help")
 	case strings.HasPrefix(word, "-"):
-		for _, f := range strings.Fields(strings.ReplaceAll(shellCommands[before[0]].flags, ":", "")) {
+		for f := range strings.FieldsSeq(strings.ReplaceAll(shellCommands[before[0]].flags, ":", "")) {
 			all = append(all, "-"+f)
 		}
 	case strings.HasPrefix(word, "/"), word == "" && shellCommands[before[0]].least > 0:

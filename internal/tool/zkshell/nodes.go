@@ -141,7 +141,7 @@ func (s *shell) create(flags map[string]string, args []string) error {
 	var made string
 	switch {
 	case mode == jute.Container, mode.TTL():
-		made, err = s.createExtra(jute.CreateTTLRequest{CreateRequest: jute.CreateRequest{Path: args[0], Data: data, ACL: acl, Mode: mode}, TTL: ttl})
+		made, err = s.createExtra(jute.CreateTTLRequest{Path: args[0], Data: data, ACL: acl, Mode: mode, TTL: ttl})
 	default:
 		made, _, err = s.zk.Create(s.call.Context, args[0], data, mode, acl...)
 	}
@@ -281,19 +281,19 @@ func (s *shell) getACL(flags map[string]string, args []string) error {
 		return s.call.PrintJSON(map[string]any{"path": args[0], "acl": list})
 	}
 	for _, a := range list {
-		rights := ""
+		var rights strings.Builder
 		for i, letter := range "rwcda" {
 			if a.Perms&(1<<i) != 0 {
-				rights += string(letter)
+				rights.WriteString(string(letter))
 			}
 		}
-		ordered := ""
+		var ordered strings.Builder
 		for _, letter := range "cdrwa" { // the order of ZooKeeper's shell
-			if strings.ContainsRune(rights, letter) {
-				ordered += string(letter)
+			if strings.ContainsRune(rights.String(), letter) {
+				ordered.WriteString(string(letter))
 			}
 		}
-		fmt.Fprintf(s.call.Out, "'%s,'%s\n: %s\n", a.ID.Scheme, a.ID.ID, ordered)
+		fmt.Fprintf(s.call.Out, "'%s,'%s\n: %s\n", a.ID.Scheme, a.ID.ID, ordered.String())
 	}
 	if _, ok := flags["s"]; ok {
 		s.printStat(stat)

@@ -161,7 +161,7 @@ func (p *provider) verify(ctx context.Context, token *oauth2.Token) (grant, erro
 	}
 
 	return grant{
-		Person:       Person{IDToken: text, Subject: verified.Subject, Name: cmp.Or(claims.Username, claims.Email, verified.Subject)},
+		IDToken: text, Subject: verified.Subject, Name: cmp.Or(claims.Username, claims.Email, verified.Subject),
 		refreshToken: token.RefreshToken,
 		nonce:        verified.Nonce,
 		lifetime:     verified.Expiry.Sub(verified.IssuedAt),

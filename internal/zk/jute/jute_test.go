@@ -206,7 +206,7 @@ func FuzzRecords(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		records := []Record{new(ConnectRequest), new(ConnectResponse), new(RequestHeader), new(ReplyHeader), new(WatcherEvent)}
-		for op := Op(0); op < 110; op++ {
+		for op := range Op(110) {
 			if r := NewRequest(op); r != nil {
 				records = append(records, r)
 			}

@@ -41,9 +41,9 @@ func TestReadsBehindAWriteCountTheirResponses(t *testing.T) {
 		cl := c.connected("127.0.0.1", "127.0.0.1:1", now)
 		c.connect(cl, &jute.ConnectRequest{Timeout: 10000}, now)
 		c.committed(c.takeBatch(), now)
-		c.request(cl, incoming{RequestHeader: jute.RequestHeader{Op: jute.OpCreate}, body: create("/big", strings.Repeat("x", 1<<20), jute.Persistent)}, now)
+		c.request(cl, incoming{Op: jute.OpCreate, body: create("/big", strings.Repeat("x", 1<<20), jute.Persistent)}, now)
 		for i := 0; i < 50 && !c.full(cl); i++ {
-			c.request(cl, incoming{RequestHeader: jute.RequestHeader{Op: op}, body: body, size: 20}, now)
+			c.request(cl, incoming{Op: op, body: body, size: 20}, now)
 		}
 		c.committed(c.takeBatch(), now)
 		if n := len(cl.out); n < 1<<20 || n > 2*maxOutstandingBytes || c.bytes != 0 {

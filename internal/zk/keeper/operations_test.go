@@ -53,7 +53,7 @@ func (c loadedCore) serve(t *testing.T, times int, op jute.Op, body jute.Record)
 		body.Encode(&e)
 	}
 	now := time.Unix(1, 0)
-	c.request(c.client, incoming{RequestHeader: jute.RequestHeader{Op: jute.OpSync}, body: &jute.PathRequest{Path: "/"}}, now)
+	c.request(c.client, incoming{Op: jute.OpSync, body: &jute.PathRequest{Path: "/"}}, now)
 	for ; times > 0 && !c.full(c.client) && sent < 1<<20; times-- {
 		in, err := decodeRequest(e.B)
 		if err != nil || in.bad {
@@ -92,7 +92,7 @@ func costlyRequests() map[jute.Op][]jute.Record {
 		jute.OpCreate:          append(creates(jute.Persistent), &jute.CreateRequest{Path: "/s", ACL: auth, Mode: jute.PersistentSequential}),
 		jute.OpCreate2:         creates(jute.EphemeralSequential),
 		jute.OpCreateContainer: creates(jute.Container),
-		jute.OpCreateTTL:       {&jute.CreateTTLRequest{CreateRequest: jute.CreateRequest{Path: "/big/x", ACL: long, Mode: jute.PersistentTTL}, TTL: 1}},
+		jute.OpCreateTTL:       {&jute.CreateTTLRequest{Path: "/big/x", ACL: long, Mode: jute.PersistentTTL, TTL: 1}},
 		jute.OpDelete:          versioned, jute.OpCheck: versioned,
 		jute.OpExists: reads, jute.OpGetData: reads, jute.OpGetChildren: reads, jute.OpGetChildren2: reads,
 		jute.OpGetACL: byPath, jute.OpSync: byPath, jute.OpGetEphemerals: byPath, jute.OpGetAllChildrenNumber: byPath,

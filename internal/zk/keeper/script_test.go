@@ -150,7 +150,7 @@ func parse(t *testing.T, text string) (jute.Op, jute.Record) {
 	version, watch := int64(-1), false
 	acl := jute.WorldACL()
 	var paths []string
-	for _, w := range strings.Fields(rest) {
+	for w := range strings.FieldsSeq(rest) {
 		key, value, given := strings.Cut(w, "=")
 		switch {
 		case w == "watch":

@@ -50,10 +50,7 @@ func (q *expiryQueue) touch(s *session, now time.Time, timeout time.Duration) {
 	if q.base.IsZero() {
 		q.base = now
 	}
-	bucket := int64(now.Add(timeout).Sub(q.base)/q.tick) + 1
-	if bucket < q.next {
-		bucket = q.next
-	}
+	bucket := max(int64(now.Add(timeout).Sub(q.base)/q.tick)+1, q.next)
 	if s.expires == bucket {
 		return
 	}

@@ -86,7 +86,7 @@ func FuzzPeerFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := bytes.NewReader(b)
 		req, err := readRequest(r)
-		decide(peer{NodeID: 2, Voters: []int32{1, 2}}, []probe{{Voter: Voter{ID: 1}, from: req.From}}, 2)
+		decide(peer{NodeID: 2, Voters: []int32{1, 2}}, []probe{{ID: 1, from: req.From}}, 2)
 		for err == nil {
 			var frame []byte
 			if frame, err = readFrame(r, maxMessage); cap(frame) > 4*len(b)+1024 {

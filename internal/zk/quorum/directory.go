@@ -194,8 +194,8 @@ func (d directory) create(node int32, dir uint64, fill func(name string) (snapsh
 		return err
 	}
 	w, err := createLog(d.fs, next, logContent{
-		logHeader: logHeader{NodeID: node, Dir: dir, Quorum: h.Roster.Quorum, Base: h.At},
-		state:     hardState{term: h.At.Term, commit: h.At.Index},
+		NodeID: node, Dir: dir, Quorum: h.Roster.Quorum, Base: h.At,
+		state: hardState{term: h.At.Term, commit: h.At.Index},
 	})
 	if err != nil {
 		return err

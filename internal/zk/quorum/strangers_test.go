@@ -79,9 +79,9 @@ func TestRestoreDrillStopsNoNodeOfTheOriginal(t *testing.T) {
 
 func TestEmptyNodeJoinsTheMajorityRatherThanARecoveredCopy(t *testing.T) {
 	self, old := peer{NodeID: 4, Process: 4}, peer{Quorum: "old"}
-	probes := []probe{{Voter: Voter{ID: 5}, from: peer{NodeID: 5, Quorum: "new", Supersedes: []string{"old"}}, leaderAddr: "m5"}}
+	probes := []probe{{ID: 5, from: peer{NodeID: 5, Quorum: "new", Supersedes: []string{"old"}}, leaderAddr: "m5"}}
 	for old.NodeID = 1; old.NodeID <= 3; old.NodeID++ {
-		probes = append(probes, probe{Voter: Voter{ID: old.NodeID}, from: old, leaderAddr: "m1"})
+		probes = append(probes, probe{ID: old.NodeID, from: old, leaderAddr: "m1"})
 	}
 	if v := decide(self, probes, 5); v.join == nil || v.join.quorum != "old" {
 		t.Fatalf(`decision = %+v with join %+v, want to join the quorum "old"`, v, v.join)

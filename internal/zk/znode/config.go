@@ -54,17 +54,17 @@ type ConfigEntity struct {
 
 // TopicConfig is the entity of a topic.
 func TopicConfig(topic string) ConfigEntity {
-	return ConfigEntity{Type: TopicEntity, EntityName: EntityName{Name: topic}}
+	return ConfigEntity{Type: TopicEntity, Name: topic}
 }
 
 // BrokerConfig is the entity of one broker.
 func BrokerConfig(id int32) ConfigEntity {
-	return ConfigEntity{Type: BrokerEntity, EntityName: EntityName{Name: strconv.Itoa(int(id))}}
+	return ConfigEntity{Type: BrokerEntity, Name: strconv.Itoa(int(id))}
 }
 
 // BrokerDefaultConfig is the entity of all brokers.
 func BrokerDefaultConfig() ConfigEntity {
-	return ConfigEntity{Type: BrokerEntity, EntityName: EntityName{Default: true}}
+	return ConfigEntity{Type: BrokerEntity, Default: true}
 }
 
 // ClientConfig is the entity of a client id.
@@ -89,7 +89,7 @@ func IPConfig(ip EntityName) ConfigEntity {
 
 // GroupConfig is the entity of a group.
 func GroupConfig(id string) ConfigEntity {
-	return ConfigEntity{Type: GroupEntity, EntityName: EntityName{Name: id}}
+	return ConfigEntity{Type: GroupEntity, Name: id}
 }
 
 // ConfigPath is the parent of all entities of a type.

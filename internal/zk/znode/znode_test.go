@@ -11,8 +11,6 @@ import (
 	"barnabas/test/support/testseed"
 )
 
-func ptr[T any](v T) *T { return &v }
-
 func check[T any](t *testing.T, what string, decode func([]byte) (T, error), data string, want T) {
 	t.Helper()
 	got, err := decode([]byte(data))
@@ -41,7 +39,7 @@ func TestBrokerVersions(t *testing.T) {
 	check(t, "v2", DecodeBroker, `{"version":2,"host":"h","port":9092,"jmx_port":-1,"timestamp":"5","endpoints":["PLAINTEXT://h:9092","SSL://[::1]:9093"]}`,
 		Broker{Version: 2, Endpoints: []Endpoint{plain, {"SSL", "SSL", "::1", 9093}}, Host: "h", Port: 9092, JMXPort: -1, Timestamp: 5})
 	check(t, "v3", DecodeBroker, `{"version":3,"host":"h","port":9092,"jmx_port":-1,"timestamp":"5","endpoints":["PLAINTEXT://h:9092"],"rack":"r"}`,
-		Broker{Version: 3, Endpoints: []Endpoint{plain}, Host: "h", Port: 9092, JMXPort: -1, Timestamp: 5, Rack: ptr("r")})
+		Broker{Version: 3, Endpoints: []Endpoint{plain}, Host: "h", Port: 9092, JMXPort: -1, Timestamp: 5, Rack: new("r")})
 	check(t, "v4 without PLAINTEXT", DecodeBroker, `{"version":4,"host":null,"port":-1,"jmx_port":-1,"timestamp":"x","endpoints":["client://:9092"],"listener_security_protocol_map":{"CLIENT":"SASL_SSL"},"rack":null,"new":[{"a":1.5e3}]}`,
 		Broker{Version: 4, Endpoints: []Endpoint{{"CLIENT", "SASL_SSL", "", 9092}}, Port: -1, JMXPort: -1})
 	check(t, "v5 as 3.x writes it", DecodeBroker, `{"features":{"f":{"min_version":1,"max_version":3}},"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"endpoints":["PLAINTEXT://127.0.0.1:9092"],"jmx_port":-1,"port":9092,"host":"127.0.0.1","version":5,"timestamp":"1623250802168"}`,
@@ -72,7 +70,7 @@ func TestBrokerEncodeChoosesTheLayoutOfItsVersion(t *testing.T) {
 		4: `{"listener_security_protocol_map":{"SSL":"SSL","IN":"PLAINTEXT"},"endpoints":["SSL://h:9093","IN://[fe80::1]:9092"],"rack":"r\"1","jmx_port":-1,"port":9092,"host":"fe80::1","version":4,"timestamp":"7"}`,
 		5: `{"features":{},"listener_security_protocol_map":{"SSL":"SSL","IN":"PLAINTEXT"},"endpoints":["SSL://h:9093","IN://[fe80::1]:9092"],"rack":"r\"1","jmx_port":-1,"port":9092,"host":"fe80::1","version":5,"timestamp":"7"}`,
 	} {
-		if got := string(NewBroker(version, endpoints, ptr(`r"1`), 7).Encode()); got != want {
+		if got := string(NewBroker(version, endpoints, new(`r"1`), 7).Encode()); got != want {
 			t.Errorf("encoded broker v%d = %s, want %s", version, got, want)
 		}
 	}

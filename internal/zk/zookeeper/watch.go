@@ -81,7 +81,7 @@ func (w *watches) requests(zxid int64) []jute.SetWatches2Request {
 		for _, path := range slices.Sorted(maps.Keys(set)) {
 			if size += 4 + len(path); size > maxSetWatches {
 				all = append(all, jute.SetWatches2Request{Persistent: []string{}, PersistentRecursive: []string{},
-					SetWatchesRequest: jute.SetWatchesRequest{RelativeZxid: zxid, Data: []string{}, Exist: []string{}, Child: []string{}}})
+					RelativeZxid: zxid, Data: []string{}, Exist: []string{}, Child: []string{}})
 				size = 40 + len(path)
 			}
 			to := list(&all[len(all)-1])

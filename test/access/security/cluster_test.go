@@ -42,7 +42,7 @@ func between(zk, mechanism string) []string {
 func createOnBoth(t *testing.T, admin *kadm.Client, partitions int32) {
 	t.Helper()
 	real.Until(t, time.Minute, "the controller knows both brokers", func() bool {
-		_, err := admin.CreateTopic(t.Context(), partitions, 2, map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}, "t")
+		_, err := admin.CreateTopic(t.Context(), partitions, 2, map[string]*string{"min.insync.replicas": new("2")}, "t")
 		if err != nil && !errors.Is(err, kerr.InvalidReplicationFactor) {
 			t.Fatal(err)
 		}

@@ -19,7 +19,6 @@ import (
 
 	"github.com/IBM/sarama"
 	"github.com/golang-jwt/jwt/v5"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -66,7 +65,7 @@ func (c *securedCluster) everyMechanism(t *testing.T) {
 
 	cases, files, javaArgs := c.clientCases(t), map[string]string{}, append(options, "--")
 	for _, k := range cases {
-		must(c.admin.CreateTopic(t.Context(), 2, 2, map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}, k.topic))
+		must(c.admin.CreateTopic(t.Context(), 2, 2, map[string]*string{"min.insync.replicas": new("2")}, k.topic))
 		grant(t, root, 2, k.user, kmsg.ACLResourceTypeTopic, k.topic, kmsg.ACLOperationAll)
 		files[k.topic] = writeLines(t, append(append(c.stores.clientProperties(), k.java...), "security.protocol="+k.protocol, "bootstrap.servers="+k.addr)...)
 		javaArgs = append(javaArgs, k.topic, files[k.topic])

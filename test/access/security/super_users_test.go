@@ -15,7 +15,6 @@ import (
 	"barnabas/test/support/real"
 
 	"github.com/golang-jwt/jwt/v5"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 )
@@ -126,7 +125,7 @@ func replicatesBothWays(t *testing.T, u fixture.User, topic string) {
 	t.Helper()
 	u.AwaitLiveBrokers(2)
 	u.Eventually(func() error {
-		_, err := u.Admin().CreateTopic(u.Context(), 2, 2, map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}, topic)
+		_, err := u.Admin().CreateTopic(u.Context(), 2, 2, map[string]*string{"min.insync.replicas": new("2")}, topic)
 		return err
 	})
 	for partition := range int32(2) {

@@ -110,7 +110,7 @@ func eachVersion(ask func(kmsg.Request) kmsg.Response) {
 		ask(d)
 		l := kmsg.NewPtrLeaveGroupRequest()
 		l.Version, l.Group, l.MemberID = v, "same", "nobody"
-		l.Members = []kmsg.LeaveGroupRequestMember{{MemberID: "nobody"}, {MemberID: "nobody", InstanceID: kmsg.StringPtr("i")}, {InstanceID: kmsg.StringPtr("i")}}
+		l.Members = []kmsg.LeaveGroupRequestMember{{MemberID: "nobody"}, {MemberID: "nobody", InstanceID: new("i")}, {InstanceID: new("i")}}
 		ask(l)
 		l.Group = ""
 		ask(l)
@@ -175,11 +175,11 @@ func withMembers(ask func(kmsg.Request) kmsg.Response) {
 	s := syncRequest("full", joined.MemberID, 1)
 	s.Version = 5
 	ask(s)
-	s.ProtocolType, s.Protocol = kmsg.StringPtr("consumer"), kmsg.StringPtr("range")
+	s.ProtocolType, s.Protocol = new("consumer"), new("range")
 	ask(s)
-	s.ProtocolType = kmsg.StringPtr("connect")
+	s.ProtocolType = new("connect")
 	ask(s)
-	s.ProtocolType, s.Protocol = kmsg.StringPtr("consumer"), kmsg.StringPtr("sticky")
+	s.ProtocolType, s.Protocol = new("consumer"), new("sticky")
 	ask(s)
 	ask(syncRequest("full", joined.MemberID, 2))
 	ask(commitAll(6, "full", map[string][]int32{"known": {0}}, ""))

@@ -42,7 +42,7 @@ func produce(t *testing.T, addr, topic string, from, to int) {
 func missing(outputs []func() string, to int) int {
 	seen := map[string]bool{}
 	for _, out := range outputs {
-		for _, word := range strings.Fields(out()) {
+		for word := range strings.FieldsSeq(out()) {
 			seen[word] = true
 		}
 	}

@@ -37,7 +37,7 @@ var port = regexp.MustCompile(`127\.0\.0\.1:[0-9]+`)
 // plain makes the output of a tool comparable: ids, ports and columns.
 func plain(s string) string {
 	var lines []string
-	for _, line := range strings.Split(s, "\n") {
+	for line := range strings.SplitSeq(s, "\n") {
 		line = strings.Join(strings.Fields(port.ReplaceAllString(uuid.ReplaceAllString(line, "UUID"), "ADDR")), " ")
 		if line != "" && !strings.Contains(line, "SLF4J") {
 			lines = append(lines, line)

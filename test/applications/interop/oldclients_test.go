@@ -42,7 +42,7 @@ func machineLog(t *testing.T) []byte {
 		}
 	}
 	var clean []byte
-	for _, line := range bytes.Split(text, []byte{'\n'}) {
+	for line := range bytes.SplitSeq(text, []byte{'\n'}) {
 		if line = bytes.TrimRight(line, "\r"); len(line) > 0 && bytes.IndexFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r > '~' }) < 0 {
 			clean = append(append(clean, line...), '\n')
 		}

@@ -27,7 +27,7 @@ func TestGrowDrainAndHealUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	fillTopic(c, "bulk", 8, []int32{1, 2, 3}, 300_000, nil)
-	fillTopic(c, "live", 4, []int32{1, 2, 3}, 0, map[string]*string{"min.insync.replicas": load.Text("2")})
+	fillTopic(c, "live", 4, []int32{1, 2, 3}, 0, map[string]*string{"min.insync.replicas": new("2")})
 	l := load.Start(t, "live", 4, c.Seeds())
 	l.More(100)
 	addBroker(c, 4)
@@ -87,7 +87,7 @@ func TestGrowDrainAndHealUnderLoad(t *testing.T) {
 func TestRemovalsThatWouldLoseReplicasAreRejected(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
-	fillTopic(c, "three", 1, []int32{1, 2, 3}, 0, map[string]*string{"min.insync.replicas": load.Text("2")})
+	fillTopic(c, "three", 1, []int32{1, 2, 3}, 0, map[string]*string{"min.insync.replicas": new("2")})
 	fillTopic(c, "shrink", 1, []int32{1, 2, 3}, 1000, nil)
 	fillTopic(c, "single", 1, []int32{3}, 1000, nil)
 	c.Exits(1, "decommission --broker 3 --execute", "shrink-0: replication factor 3 needs 3 brokers, but only 2")
@@ -116,7 +116,7 @@ func TestRemovalsThatWouldLoseReplicasAreRejected(t *testing.T) {
 func TestCancelKeepsTheOperatorsThrottlesAndLiftsTheCordon(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
-	fillTopic(c, "t", 2, []int32{2}, 200_000, map[string]*string{"leader.replication.throttled.replicas": load.Text("0:7")})
+	fillTopic(c, "t", 2, []int32{2}, 200_000, map[string]*string{"leader.replication.throttled.replicas": new("0:7")})
 	c.Run("configs --alter --entity-type brokers --entity-default --add-config follower.replication.throttled.rate=5")
 	const theirs = "/follower.replication.throttled.rate=5 t/leader.replication.throttled.replicas=0:7"
 	untilThrottles(c, theirs, "t")

@@ -71,7 +71,7 @@ func TestMovesEndBesideWritesAboveTheThrottle(t *testing.T) {
 			c := newCluster(t, 3, "balance.throttle.bytes.per.second=100000", "balance.auto.grace.ms=1000",
 				"zookeeper.session.timeout.ms=30000", real.PatientPeers)
 			const backlog = 300 // records
-			fillTopic(c, "t", 1, []int32{1, 2}, backlog*1000, map[string]*string{"compression.type": load.Text("uncompressed")})
+			fillTopic(c, "t", 1, []int32{1, 2}, backlog*1000, map[string]*string{"compression.type": new("uncompressed")})
 			stop := writeSteadily(c)
 
 			target := move(c)

@@ -11,7 +11,6 @@ import (
 
 	"barnabas/internal/operation/inspect"
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,7 +35,7 @@ func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *fixture.C
 	common := []string{"balance.auto.grace.ms=1000", "zookeeper.session.timeout.ms=30000", real.PatientPeers}
 	c = newCluster(t, 2, common...)
 	addBroker(c, 3, append(common, "log.dirs="+bad+","+good)...)
-	fillTopic(c, "t", 4, replicas, 10_000, map[string]*string{"segment.bytes": load.Text("30000"), "min.insync.replicas": &minISR})
+	fillTopic(c, "t", 4, replicas, 10_000, map[string]*string{"segment.bytes": new("30000"), "min.insync.replicas": &minISR})
 	takeAway(t, bad)
 	k, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))

@@ -567,7 +567,7 @@ func TestTheFirstResponseAfterARestartKnowsTheTopics(t *testing.T) {
 	ask := kmsg.NewPtrMetadataRequest()
 	ask.Version = 1
 	about := kmsg.NewMetadataRequestTopic()
-	about.Topic = kmsg.StringPtr("t")
+	about.Topic = new("t")
 	ask.Topics = append(ask.Topics, about)
 	for range 5 {
 		broker.Kill()

@@ -90,7 +90,7 @@ func (w *toolWorld) setAll(key, value string) error {
 }
 
 func fetchersUnderLoad(w *toolWorld) {
-	load.CreateTopic(w.t, w.admin, "busy", 8, []int32{1, 2, 3}, map[string]*string{"min.insync.replicas": load.Text("3")})
+	load.CreateTopic(w.t, w.admin, "busy", 8, []int32{1, 2, 3}, map[string]*string{"min.insync.replicas": new("3")})
 	load.UntilInSync(w.t, w.admin, "busy", 8, 3)
 	l := load.Start(w.t, "busy", 8, w.seeds)
 	l.More(200)
@@ -124,7 +124,7 @@ func readOnly(w *toolWorld) {
 	for _, broker := range []string{"4", ""} {
 		r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		r.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: broker,
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "log.cleaner.threads", Value: load.Text("1")}}}}
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "log.cleaner.threads", Value: new("1")}}}}
 		if resp := raw.Do[*kmsg.IncrementalAlterConfigsResponse](conn, r).Resources[0]; resp.ErrorCode != 0 {
 			w.t.Errorf("a change of broker %q at broker 4: %d %s", broker, resp.ErrorCode, *resp.ErrorMessage)
 		}

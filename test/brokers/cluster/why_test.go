@@ -46,15 +46,15 @@ func TestWhySaysWhatATopicWaitsFor(t *testing.T) {
 		brokers, seeds = append(brokers, b), append(seeds, b.Addr)
 	}
 	a := load.NewAdmin(t, seeds)
-	load.CreateTopic(t, a, "three", 1, []int32{1, 2, 3}, map[string]*string{"min.insync.replicas": load.Text("2")})
+	load.CreateTopic(t, a, "three", 1, []int32{1, 2, 3}, map[string]*string{"min.insync.replicas": new("2")})
 	load.CreateTopic(t, a, "third", 1, []int32{3}, nil)
-	load.CreateTopic(t, a, "moves", 1, []int32{1}, map[string]*string{"leader.replication.throttled.replicas": load.Text("*")})
+	load.CreateTopic(t, a, "moves", 1, []int32{1}, map[string]*string{"leader.replication.throttled.replicas": new("*")})
 	load.UntilInSync(t, a, "three", 1, 3)
 	why(t, seeds[0], "three", "Topic three waits for nothing.")
 	why(t, seeds[0], "nobody", "The controller knows no such topic.")
 
 	// A rate of 0 lets one response through, and no more.
-	rate := kadm.AlterConfig{Op: kadm.SetConfig, Name: "leader.replication.throttled.rate", Value: load.Text("0")}
+	rate := kadm.AlterConfig{Op: kadm.SetConfig, Name: "leader.replication.throttled.rate", Value: new("0")}
 	if _, err := a.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{rate}, 1); err != nil {
 		t.Fatal(err)
 	}

@@ -163,7 +163,7 @@ func services(w *world) {
 	if list, err := b.ctl.ElectLeaders(ctx, controller.ElectPreferred, nil); err != nil || len(list) != 3 || !errors.Is(list[0].Err, wire.ElectionNotNeeded) {
 		w.t.Errorf("elections = %v, %v; want 3, the first ELECTION_NOT_NEEDED", list, err)
 	}
-	if list, err := b.ctl.Reassign(ctx, []controller.Reassignment{{TopicPartition: wire.TopicPartition{Topic: "t"}, Replicas: []int32{99}}}); err != nil || !errors.Is(list[0].Err, wire.InvalidReplicaAssignment) {
+	if list, err := b.ctl.Reassign(ctx, []controller.Reassignment{{Topic: "t", Replicas: []int32{99}}}); err != nil || !errors.Is(list[0].Err, wire.InvalidReplicaAssignment) {
 		w.t.Errorf("reassignment to an unknown broker = %v, %v; want INVALID_REPLICA_ASSIGNMENT", list, err)
 	}
 	if list, err := b.ctl.ListReassignments(ctx, nil); err != nil || len(list) != 0 {

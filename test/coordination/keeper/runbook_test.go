@@ -66,7 +66,7 @@ func startEnsemble(t *testing.T, dirs [3]string) *ensemble {
 
 // mode returns what srvr says that a server is, or "".
 func (e *ensemble) mode(i int) string {
-	for _, line := range strings.Split(real.FourLetterWord(e.addrs[i], "srvr"), "\n") {
+	for line := range strings.SplitSeq(real.FourLetterWord(e.addrs[i], "srvr"), "\n") {
 		if mode, ok := strings.CutPrefix(line, "Mode: "); ok {
 			return mode
 		}
@@ -196,7 +196,7 @@ func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {
 
 	first := onKeeper()
 	a := load.NewAdmin(t, addrs)
-	load.CreateTopic(t, a, "t", 6, []int32{0}, map[string]*string{"retention.ms": load.Text("123456789")})
+	load.CreateTopic(t, a, "t", 6, []int32{0}, map[string]*string{"retention.ms": new("123456789")})
 	load.CreateTopic(t, a, "x", 3, []int32{0}, nil)
 	makeKept(t, a, addrs[0], first.Keeper)
 	produced := load.Start(t, "t", 6, addrs)

@@ -38,7 +38,7 @@ func startCluster(t *testing.T, properties ...string) *fixture.Cluster {
 }
 
 func createTopic(c *fixture.Cluster, replicas ...int32) {
-	load.CreateTopic(c.T(), c.SharedAdmin(), topic, 1, replicas, map[string]*string{"min.insync.replicas": load.Text("2")})
+	load.CreateTopic(c.T(), c.SharedAdmin(), topic, 1, replicas, map[string]*string{"min.insync.replicas": new("2")})
 	untilInSync(c)
 }
 

@@ -105,7 +105,7 @@ func untilController(t *testing.T, a *load.Admin) (id int) {
 	return id
 }
 
-var atLeastTwo = map[string]*string{"min.insync.replicas": load.Text("2")}
+var atLeastTwo = map[string]*string{"min.insync.replicas": new("2")}
 
 func TestNothingAcknowledgedIsLostWhenLeadersAreKilled(t *testing.T) {
 	ibps := []string{"3.9", "2.4"}

@@ -179,7 +179,7 @@ func TestControllerAndLeaderKilledTogether(t *testing.T) {
 	onEmbedded(t, func(t *testing.T, zk kind) {
 		brokers, seeds, _ := three(t, zk)
 		a := load.NewAdmin(t, seeds)
-		load.CreateTopic(t, a, "t", 1, []int32{2, 1, 3}, map[string]*string{"min.insync.replicas": load.Text("1")})
+		load.CreateTopic(t, a, "t", 1, []int32{2, 1, 3}, map[string]*string{"min.insync.replicas": new("1")})
 		load.UntilInSync(t, a, "t", 1, 3)
 		l := load.Start(t, "t", 1, seeds)
 		l.More(1000)
@@ -213,7 +213,7 @@ func TestUncleanElectionIsDoneOnlyWhereItIsAllowed(t *testing.T) {
 		for round := range rounds() {
 			safe, available := fmt.Sprint("safe-", round), fmt.Sprint("available-", round)
 			for topic, unclean := range map[string]string{safe: "false", available: "true"} {
-				load.CreateTopic(t, a, topic, 1, []int32{2, 3}, map[string]*string{"min.insync.replicas": load.Text("1"), "unclean.leader.election.enable": load.Text(unclean)})
+				load.CreateTopic(t, a, topic, 1, []int32{2, 3}, map[string]*string{"min.insync.replicas": new("1"), "unclean.leader.election.enable": new(unclean)})
 				load.UntilInSync(t, a, topic, 1, 2)
 			}
 			brokers[2].Kill()

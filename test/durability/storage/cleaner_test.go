@@ -71,7 +71,7 @@ func (w *world) fillToClean(topic string) {
 // cleanedUpTo reads cleaner-offset-checkpoint.
 func (w *world) cleanedUpTo(topic string) string {
 	b, _ := os.ReadFile(filepath.Join(w.dir, "cleaner-offset-checkpoint"))
-	for _, line := range strings.Split(string(b), "\n") {
+	for line := range strings.SplitSeq(string(b), "\n") {
 		if at, ok := strings.CutPrefix(line, topic+" 0 "); ok {
 			return at
 		}
@@ -90,7 +90,7 @@ func (w *world) batches(topic string) []string {
 	slices.Sort(files)
 	out := real.RunTool(w.t, "3.9.1", "kafka.tools.DumpLogSegments", "--print-data-log", "--files", strings.Join(files, ","))
 	var lines []string
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		if !strings.HasPrefix(line, "| offset:") && !strings.HasPrefix(line, "baseOffset:") {
 			continue
 		}

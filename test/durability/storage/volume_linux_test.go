@@ -49,7 +49,7 @@ func TestRetentionKeepsADiskFromFillingWhileZooKeeperIsDown(t *testing.T) {
 	keeper := real.StartKeeperAt(t, "127.0.0.1", real.FreePort(t), func(cmd *exec.Cmd) *exec.Cmd { return cmd })
 	b := real.Barnabas(t, 1, "zookeeper.connect="+keeper.Addr, "log.dirs="+filepath.Join(d.mount, "log"), "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0")
 	admin := load.NewAdmin(t, []string{b.Addr})
-	load.CreateTopic(t, admin, "t", 1, []int32{1}, map[string]*string{"retention.bytes": load.Text("2000000"), "segment.bytes": load.Text("4000000")})
+	load.CreateTopic(t, admin, "t", 1, []int32{1}, map[string]*string{"retention.bytes": new("2000000"), "segment.bytes": new("4000000")})
 	load.UntilInSync(t, admin, "t", 1, 1)
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.DefaultProduceTopic("t"), kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond))

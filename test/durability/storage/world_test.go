@@ -138,7 +138,7 @@ func (w *world) dumpLogSegments(version string) {
 		}
 	}
 	out := real.RunTool(w.t, version, "kafka.tools.DumpLogSegments", "--deep-iteration", "--files", strings.Join(all, ","))
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		low := strings.ToLower(line)
 		if strings.Contains(low, "mismatch") || strings.Contains(low, "isvalid: false") || strings.Contains(low, "non-consecutive") ||
 			strings.Contains(low, "found timestamp mismatch") || strings.Contains(low, "out of order") || strings.Contains(low, "corrupt") {

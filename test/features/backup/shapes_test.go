@@ -141,7 +141,7 @@ func (l *oddLog) addBatch(o record.BatchOptions, records int) {
 }
 
 func (l *oddLog) addMarker(producer int64) {
-	marker := coordinator.Marker{Producer: coordinator.Producer{ID: producer}, Commit: l.rng.IntN(2) == 0}
+	marker := coordinator.Marker{ID: producer, Commit: l.rng.IntN(2) == 0}
 	for _, i := range l.open[producer] {
 		l.ledger[i].aborted = !marker.Commit
 	}

@@ -32,7 +32,7 @@ func oldAPIs(changes map[kmsg.Key]int16, missing ...kmsg.Key) map[kmsg.Key]int16
 
 func settings(text string) map[string]string {
 	all := map[string]string{}
-	for _, pair := range strings.Fields(text) {
+	for pair := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(pair, "=")
 		all[key] = value
 	}

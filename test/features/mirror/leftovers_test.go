@@ -48,7 +48,7 @@ func TestWhatDeletedTopicsLeaveBehindWithANodeDown(t *testing.T) {
 
 func (p pair) createLinks() {
 	p.from.Succeeds(setCutInterval + "200")
-	for _, topic := range strings.Fields("moved-first moved-last drill-old drill-other replaced emptied cut-again cut-debits cut-credits") {
+	for topic := range strings.FieldsSeq("moved-first moved-last drill-old drill-other replaced emptied cut-again cut-debits cut-credits") {
 		p.from.CreateTopic(topic, 1)
 	}
 

@@ -99,7 +99,7 @@ func sendBatch(c fixture.User, topic, values string) error {
 	k := c.Client(kgo.ManualFlushing())
 	defer k.Close()
 	promise := kgo.AbortingFirstErrPromise(k)
-	for _, text := range strings.Fields(values) {
+	for text := range strings.FieldsSeq(values) {
 		r := &kgo.Record{Topic: topic, Value: []byte(text)}
 		if key, value, keyed := strings.Cut(text, "="); keyed {
 			if r.Key = []byte(key); value == "" {

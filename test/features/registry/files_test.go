@@ -233,7 +233,7 @@ func TestRecordsPassBetweenTheCommandsAndPython(t *testing.T) {
 		t.Errorf("Python read\n%swant\n%s", got, values)
 	}
 
-	for _, subject := range strings.Fields(`:.eu:avro-eu-value :.eu:shop.Line :.eu:common.Money
+	for subject := range strings.FieldsSeq(`:.eu:avro-eu-value :.eu:shop.Line :.eu:common.Money
 		protobuf-value common%2Fmoney.proto json-value parts%2Fline.json`) {
 		a.run("DELETE /subjects/" + subject + " => [1]")
 	}

@@ -86,7 +86,7 @@ func (g protoGenerator) file(pkg string) string {
 		enum Level { option (enum_rule) = {RULE}; LOW = -1 [(enumvalue_rule) = {RULE}]; HIGH = 1; }
 		service Places { option (service_rule) = {RULE}; rpc Get (Place) returns (stream Place) { option (method_rule) = {RULE}; } }
 		extend Rule { optional int64 extra = 100; }`, g.double(), g.double(), g.text(), g.integer())
-	for _, kind := range strings.Fields("File Message Field Oneof Enum EnumValue Service Method") {
+	for kind := range strings.FieldsSeq("File Message Field Oneof Enum EnumValue Service Method") {
 		text += fmt.Sprintf("extend google.protobuf.%sOptions { optional Rule %s_rule = 5000; }", kind, strings.ToLower(kind))
 		text = strings.Replace(text, "RULE", g.rule(2), 1)
 	}

@@ -17,8 +17,8 @@ import (
 )
 
 func smallSegments() map[string]*string {
-	return map[string]*string{"remote.storage.enable": load.Text("true"), "retention.ms": load.Text("-1"),
-		"local.retention.ms": load.Text("1000"), "segment.ms": load.Text("1000"), "min.insync.replicas": load.Text("2")}
+	return map[string]*string{"remote.storage.enable": new("true"), "retention.ms": new("-1"),
+		"local.retention.ms": new("1000"), "segment.ms": new("1000"), "min.insync.replicas": new("2")}
 }
 
 func TestNothingIsLostWhenLeadersAndTheStoreFail(t *testing.T) {

@@ -95,7 +95,7 @@ func TestBrokersThatAreReplacedOneByOneNeedNoOperator(t *testing.T) {
 		real.PatientPeers}
 	first, second := start(t, 1, properties...), start(t, 2, properties...)
 	load.CreateTopic(t, load.NewAdmin(t, []string{first.Addr}), "cold", 1, []int32{1}, map[string]*string{
-		"remote.storage.enable": load.Text("true"), "retention.ms": load.Text("-1"), "local.retention.ms": load.Text("1")})
+		"remote.storage.enable": new("true"), "retention.ms": new("-1"), "local.retention.ms": new("1")})
 	second.Stop()
 	must(t, os.RemoveAll(second.Dir))
 	second.Restart(t)

@@ -84,7 +84,7 @@ func consumeWithRandomEndings(t *testing.T, u fixture.User) {
 	}
 	unseen := make([]int64, partitions) // the first offset that no reader has got
 	see := func(output string) {
-		for _, value := range strings.Fields(output) {
+		for value := range strings.FieldsSeq(output) {
 			var p, offset int64
 			_, err := fmt.Sscanf(value, "%d/%d", &p, &offset)
 			if err != nil || offset != unseen[p] {

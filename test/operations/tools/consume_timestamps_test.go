@@ -44,8 +44,8 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 
 	t.Run("the search for skipped ones needs no lookup of the local start", func(t *testing.T) {
 		u := c.In(t)
-		query := reading.Query{Topic: "t", Partitions: []int32{0}, Patience: time.Minute}
-		query.Since = time.Now().Add(-time.Hour)
+		query := reading.Query{Topic: "t", Partitions: []int32{0}, Patience: time.Minute,
+			Since: time.Now().Add(-time.Hour)}
 		beforeTiering := u.Client(append(reading.ClientOptions(), kgo.MaxVersions(kversion.V2_8_0()))...)
 
 		var sink warningSink
@@ -81,8 +81,8 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 			}
 			return nil
 		})
-		query := reading.Query{Topic: "large", Patience: time.Minute}
-		query.Since = time.Now().Add(time.Hour)
+		query := reading.Query{Topic: "large", Patience: time.Minute,
+			Since: time.Now().Add(time.Hour)}
 		fixture.Check(t, query.Run(u.Context(), u.Client(append(reading.ClientOptions(), counting)...), &warningSink{}))
 		if got := fetches.Load(); got != 1 {
 			t.Errorf("fetches = %d, want 1", got)

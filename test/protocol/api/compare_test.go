@@ -48,8 +48,6 @@ func rawBody(key, version int16, body ...byte) step {
 	return step{req: r, body: body}
 }
 
-func ptr[T any](v T) *T { return &v }
-
 func (s step) String() string {
 	if s.body != nil {
 		return fmt.Sprintf("%s v%d body %x", kmsg.NameForKey(s.req.Key()), s.req.GetVersion(), s.body)

@@ -27,7 +27,7 @@ func res(k kind, name string, keys ...string) resource {
 
 func describeSteps() []step {
 	steps := []step{
-		create(2, 5000, false, topic("dc", 1, 1, withConfig("retention.ms", ptr("5")))),
+		create(2, 5000, false, topic("dc", 1, 1, withConfig("retention.ms", new("5")))),
 		otherwise("is_default is told, which Kafka 3.9 leaves false", describe(0, res(ofTopic, "dc", "segment.ms"))),
 		describe(0, res(ofTopic, "dc", "retention.ms", "zzz")), describe(0, res(ofTopic, "dc", "zzz")),
 		describe(1, res(ofTopic, "dc", "cleanup.policy")), describe(1, res(ofTopic, "dc")),
@@ -64,9 +64,9 @@ func alterSteps() []step {
 	threads := "log.cleaner.threads"
 	return []step{
 		create(2, 5000, false, topic("ac", 1, 1)),
-		alter(0, false, ofTopic, "ac", ptr(retention), ptr("5")), describe(1, res(ofTopic, "ac", retention)),
-		alter(0, false, ofTopic, "ac", ptr(retention), nil), alter(0, false, ofTopic, "ac", ptr("zzz"), ptr("5")), alter(0, false, ofTopic, "ac", ptr(retention), ptr("q")),
-		alter(0, false, ofTopic, "ac", ptr(retention), ptr("5"), ptr(retention), ptr("6")), alter(1, true, ofTopic, "ac", ptr(retention), ptr("7")),
+		alter(0, false, ofTopic, "ac", new(retention), new("5")), describe(1, res(ofTopic, "ac", retention)),
+		alter(0, false, ofTopic, "ac", new(retention), nil), alter(0, false, ofTopic, "ac", new("zzz"), new("5")), alter(0, false, ofTopic, "ac", new(retention), new("q")),
+		alter(0, false, ofTopic, "ac", new(retention), new("5"), new(retention), new("6")), alter(1, true, ofTopic, "ac", new(retention), new("7")),
 		describe(1, res(ofTopic, "ac", retention)),
 		set(ofTopic, "nope", retention, "7"), set(ofTopic, "a b", retention, "7"), set(ofTopic, "", retention, "7"),
 		set(ofBroker, "1", threads, "2"), set(ofBroker, "1", "log.dirs", "2"), set(ofBroker, "1", "zzz", "2"), set(ofBroker, "1", threads, "q"),

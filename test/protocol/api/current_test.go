@@ -168,7 +168,7 @@ func (c current) administration() {
 	}
 	c.want("expected broker", destination(cluster.ClusterID, 1), wire.None)
 	c.want("other broker", destination(cluster.ClusterID, 2), wire.RebootstrapRequired)
-	c.want("other cluster", destination(ptr("other"), 1), wire.RebootstrapRequired)
+	c.want("other cluster", destination(new("other"), 1), wire.RebootstrapRequired)
 	c.want("broker without cluster", destination(nil, 1), wire.InvalidRequest)
 
 	described := raw.Do[*kmsg.DescribeClusterResponse](c.Conn, &kmsg.DescribeClusterRequest{Version: 2, EndpointType: 1, IncludeFencedBrokers: true})
@@ -184,7 +184,7 @@ func (c current) administration() {
 	c.want("unknown broker", reassign(1, 2), wire.InvalidReplicaAssignment)
 
 	real.Until(c.T, time.Minute, "a producer id", func() bool {
-		r := &kmsg.InitProducerIDRequest{Version: 5, TransactionalID: ptr("pay-1"), TransactionTimeoutMillis: 60000, ProducerID: -1, ProducerEpoch: -1}
+		r := &kmsg.InitProducerIDRequest{Version: 5, TransactionalID: new("pay-1"), TransactionTimeoutMillis: 60000, ProducerID: -1, ProducerEpoch: -1}
 		return raw.Do[*kmsg.InitProducerIDResponse](c.Conn, r).ErrorCode == 0
 	})
 	for pattern, want := range map[string]string{"pay-.": "NONE 1", "pay": "NONE 0", "(": "INVALID_REGULAR_EXPRESSION 0"} {

@@ -32,7 +32,7 @@ func metadataSteps() []step {
 		steps = append(steps, after("auto", metadata(v, true, "auto")), metadataOf(v))
 	}
 	noOps := kmsg.NewPtrMetadataRequest()
-	noOps.Topics = []kmsg.MetadataRequestTopic{{Topic: ptr("auto")}}
+	noOps.Topics = []kmsg.MetadataRequestTopic{{Topic: new("auto")}}
 	return append(steps,
 		at(9, noOps),
 		metadata(8, true, "bad name!", "..", "", "auto", "auto", "nope/x"),
@@ -41,10 +41,10 @@ func metadataSteps() []step {
 		metadata(1, true, "__consumer_offsets"), after("__consumer_offsets", metadata(1, true, "__transaction_state")),
 		after("__transaction_state", metadata(1, true, "__transaction_state")),
 		metadataOf(12, kmsg.MetadataRequestTopic{TopicID: [16]byte{1}}),
-		metadataOf(12, kmsg.MetadataRequestTopic{TopicID: [16]byte{1}}, kmsg.MetadataRequestTopic{Topic: ptr("auto")}),
+		metadataOf(12, kmsg.MetadataRequestTopic{TopicID: [16]byte{1}}, kmsg.MetadataRequestTopic{Topic: new("auto")}),
 		otherwise("neither name nor id: Kafka fails and sends UNKNOWN_SERVER_ERROR", metadataOf(12, kmsg.MetadataRequestTopic{})),
 		metadataOf(10, kmsg.MetadataRequestTopic{}),
-		metadataOf(11, kmsg.MetadataRequestTopic{TopicID: [16]byte{1}, Topic: ptr("auto")}),
+		metadataOf(11, kmsg.MetadataRequestTopic{TopicID: [16]byte{1}, Topic: new("auto")}),
 		rawBody(3, 0, 255, 255, 255, 255), rawBody(3, 1, 0, 0, 0, 1, 255, 255), rawBody(3, 9, 0, 1, 0, 0, 0),
 		rawBody(3, 1, 0, 0, 0, 0, 1, 2, 3, 4, 5), rawBody(3, 1, 127, 255, 255, 255), rawBody(3, 9, 255, 255, 255, 255, 15),
 		cluster(0, false, 1), cluster(0, true, 1), cluster(1, true, 1), cluster(1, true, 2), cluster(1, true, 3),
@@ -77,8 +77,8 @@ func coordinatorSteps() []step {
 		find(1, 1, "t"), after("__transaction_state", find(4, 1, "t")),
 		rawBody(10, 4, 0, 0, 0),
 		otherwise("Kafka's first response is COORDINATOR_LOAD_IN_PROGRESS", pid(0, nil, 1000, -1, -1)),
-		pid(3, nil, 1000, 5, -1), pid(3, nil, 1000, -1, 5), pid(3, ptr(""), 1000, -1, -1), pid(3, ptr("t"), -1, -1, -1), pid(3, ptr("t"), 0, -1, -1),
-		pid(3, ptr("t"), 1<<30, -1, -1),
+		pid(3, nil, 1000, 5, -1), pid(3, nil, 1000, -1, 5), pid(3, new(""), 1000, -1, -1), pid(3, new("t"), -1, -1, -1), pid(3, new("t"), 0, -1, -1),
+		pid(3, new("t"), 1<<30, -1, -1),
 	)
 	return steps
 }
@@ -103,7 +103,7 @@ func offsetSteps() []step {
 	long := string(make([]byte, 5000))
 	return []step{
 		metadata(1, true, "offsets"), after("offsets", fetch("zg", "offsets", "nope")),
-		commit("zg", "offsets", 0, 42, ptr("m")), fetch("zg", "offsets", "nope"), commit("zg", "offsets", 0, 43, nil), fetch("zg", "offsets"),
+		commit("zg", "offsets", 0, 42, new("m")), fetch("zg", "offsets", "nope"), commit("zg", "offsets", 0, 43, nil), fetch("zg", "offsets"),
 		fetch("zg"), commit("zg", "nope", 0, 1, nil), commit("", "offsets", 0, 1, nil), fetch("", "offsets"),
 		commit("a/b", "offsets", 0, 5, nil), fetch("a/b", "offsets"), commit("g2", "offsets", 0, -1, nil), fetch("g2", "offsets"),
 		commit("g2", "offsets", 0, 9, &long), rawBody(8, 0, 0, 1, 'g', 255, 255, 255, 255), rawBody(9, 0, 0, 1, 'g', 255, 255, 255, 255),

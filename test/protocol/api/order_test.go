@@ -17,7 +17,7 @@ import (
 func TestPipelinedAdministrationKeepsItsOrder(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	conn := raw.Dial(t, b.Addr)
-	alter := incremental(ofTopic, "piped", operation{Name: "retention.ms", Value: ptr("12345")}).req
+	alter := incremental(ofTopic, "piped", operation{Name: "retention.ms", Value: new("12345")}).req
 	steps := []kmsg.Request{
 		create(4, 5000, false, topic("piped", 1, 1)).req, alter, describe(1, res(ofTopic, "piped", "retention.ms")).req,
 	}

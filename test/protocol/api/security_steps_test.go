@@ -30,7 +30,7 @@ func securitySteps() []step {
 		token := kmsg.NewPtrCreateDelegationTokenRequest()
 		steps = append(steps, at(version, token))
 		token = kmsg.NewPtrCreateDelegationTokenRequest()
-		token.OwnerPrincipalType, token.OwnerPrincipalName = ptr("User"), ptr("a")
+		token.OwnerPrincipalType, token.OwnerPrincipalName = new("User"), new("a")
 		token.Renewers = []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "Robot", PrincipalName: "b"}}
 		steps = append(steps, at(version, token))
 		tokens := kmsg.NewPtrDescribeDelegationTokenRequest()

@@ -28,25 +28,25 @@ func quotaSteps() []step {
 		return alterQuota(1, parts, quota{Key: key, Value: value})
 	}
 	const produce, consume, rate = "producer_byte_rate", "consumer_byte_rate", "connection_creation_rate"
-	validate := set(consume, 5, client(ptr("vo")))
+	validate := set(consume, 5, client(new("vo")))
 	validate.req.(*kmsg.AlterClientQuotasRequest).ValidateOnly = true
 	several := kmsg.NewPtrAlterClientQuotasRequest()
 	for _, name := range []string{"s1", "s1", "s2"} {
 		several.Entries = append(several.Entries, kmsg.AlterClientQuotasRequestEntry{Entity: []part{user(&name)}, Ops: []quota{{Key: consume, Value: 9}}})
 	}
 	return append([]step{
-		alterQuota(0, []part{user(ptr("al ice"))}, quota{Key: produce, Value: 1000000}), set("request_percentage", 12.5, user(nil)),
-		set(consume, 1e10, user(ptr("al ice")), client(ptr("c/1"))), set(consume, 1, user(ptr("al ice")), client(nil)),
-		set("controller_mutation_rate", 3, user(nil), client(nil)), set(consume, 5, client(ptr("c1"))), set(consume, 5, client(nil)),
-		set(rate, 5, ip(ptr("10.0.0.1"))), set(rate, 7, ip(nil)), validate, at(1, several),
-		set(rate, 7, ip(ptr("10.0.0.1")), user(ptr("a"))), set(produce, 7, ip(ptr("10.0.0.1"))), set(rate, 7, user(ptr("a"))), set("zzz", 7, user(ptr("a"))),
-		set(consume, 1.5, user(ptr("a"))), set(consume, 0, user(ptr("a"))), set(consume, -1, user(ptr("a"))), set("request_percentage", 0, user(ptr("a"))),
-		set("request_percentage", -3, user(ptr("a"))), set("request_percentage", 1e9, user(ptr("a"))), set("request_percentage", 0.00012, client(ptr("small"))),
-		set(consume, 1e30, user(ptr("a"))), set(rate, 1e10, ip(ptr("10.0.0.1"))), set(rate, 1.5, ip(ptr("10.0.0.1"))), set(rate, 0, ip(ptr("10.0.0.2"))),
-		set(consume, 1, part{Type: "nope", Name: ptr("a")}), set(consume, 1, user(ptr(""))), set(consume, 1, client(ptr(""))), alterQuota(1, []part{}, quota{Key: consume, Value: 1}),
-		set(consume, 1, user(ptr("a")), user(ptr("b"))), set(rate, 1, ip(ptr("999.1.1.1"))),
-		alterQuota(1, []part{user(ptr("b"))}, quota{Key: consume, Value: 1}, quota{Key: consume, Remove: true}), alterQuota(1, []part{user(ptr("zz"))}, quota{Key: consume, Remove: true}),
-		alterQuota(1, []part{user(ptr("zz"))}, quota{Key: "zzz", Remove: true}), alterQuota(1, []part{user(ptr("zz"))}),
+		alterQuota(0, []part{user(new("al ice"))}, quota{Key: produce, Value: 1000000}), set("request_percentage", 12.5, user(nil)),
+		set(consume, 1e10, user(new("al ice")), client(new("c/1"))), set(consume, 1, user(new("al ice")), client(nil)),
+		set("controller_mutation_rate", 3, user(nil), client(nil)), set(consume, 5, client(new("c1"))), set(consume, 5, client(nil)),
+		set(rate, 5, ip(new("10.0.0.1"))), set(rate, 7, ip(nil)), validate, at(1, several),
+		set(rate, 7, ip(new("10.0.0.1")), user(new("a"))), set(produce, 7, ip(new("10.0.0.1"))), set(rate, 7, user(new("a"))), set("zzz", 7, user(new("a"))),
+		set(consume, 1.5, user(new("a"))), set(consume, 0, user(new("a"))), set(consume, -1, user(new("a"))), set("request_percentage", 0, user(new("a"))),
+		set("request_percentage", -3, user(new("a"))), set("request_percentage", 1e9, user(new("a"))), set("request_percentage", 0.00012, client(new("small"))),
+		set(consume, 1e30, user(new("a"))), set(rate, 1e10, ip(new("10.0.0.1"))), set(rate, 1.5, ip(new("10.0.0.1"))), set(rate, 0, ip(new("10.0.0.2"))),
+		set(consume, 1, part{Type: "nope", Name: new("a")}), set(consume, 1, user(new(""))), set(consume, 1, client(new(""))), alterQuota(1, []part{}, quota{Key: consume, Value: 1}),
+		set(consume, 1, user(new("a")), user(new("b"))), set(rate, 1, ip(new("999.1.1.1"))),
+		alterQuota(1, []part{user(new("b"))}, quota{Key: consume, Value: 1}, quota{Key: consume, Remove: true}), alterQuota(1, []part{user(new("zz"))}, quota{Key: consume, Remove: true}),
+		alterQuota(1, []part{user(new("zz"))}, quota{Key: "zzz", Remove: true}), alterQuota(1, []part{user(new("zz"))}),
 		at(1, kmsg.NewPtrAlterClientQuotasRequest()), rawBody(49, 0, 255, 255, 255, 255, 0),
 	}, quotaFilters()...)
 }
@@ -66,18 +66,18 @@ func quotaFilters() []step {
 	steps := []step{v0, filter(true)}
 	for _, strict := range []bool{false, true} {
 		for _, components := range [][]component{
-			{c("user", anyName, nil)}, {c("user", byDefault, nil)}, {c("user", exact, ptr("al ice"))}, {c("client-id", exact, ptr("c1"))}, {c("client-id", anyName, nil)},
-			{c("client-id", byDefault, nil)}, {c("user", anyName, nil), c("client-id", anyName, nil)}, {c("user", exact, ptr("al ice")), c("client-id", byDefault, nil)},
-			{c("user", byDefault, nil), c("client-id", exact, ptr("zz"))}, {c("ip", anyName, nil)}, {c("ip", byDefault, nil)}, {c("ip", exact, ptr("10.0.0.1"))},
-			{c("ip", exact, ptr("not an ip"))}, {c("ip", anyName, nil), c("user", anyName, nil)}, {c("user", anyName, nil), c("user", anyName, nil)},
-			{c("nope", anyName, nil)}, {c("", anyName, nil)}, {c("user", byDefault, ptr("x"))}, {c("user", anyName, ptr("x"))},
+			{c("user", anyName, nil)}, {c("user", byDefault, nil)}, {c("user", exact, new("al ice"))}, {c("client-id", exact, new("c1"))}, {c("client-id", anyName, nil)},
+			{c("client-id", byDefault, nil)}, {c("user", anyName, nil), c("client-id", anyName, nil)}, {c("user", exact, new("al ice")), c("client-id", byDefault, nil)},
+			{c("user", byDefault, nil), c("client-id", exact, new("zz"))}, {c("ip", anyName, nil)}, {c("ip", byDefault, nil)}, {c("ip", exact, new("10.0.0.1"))},
+			{c("ip", exact, new("not an ip"))}, {c("ip", anyName, nil), c("user", anyName, nil)}, {c("user", anyName, nil), c("user", anyName, nil)},
+			{c("nope", anyName, nil)}, {c("", anyName, nil)}, {c("user", byDefault, new("x"))}, {c("user", anyName, new("x"))},
 		} {
 			steps = append(steps, filter(strict, components...))
 		}
 	}
 	return append(steps,
-		filter(false, c("user", exact, ptr(""))),
-		otherwise("nobody has an empty name; Kafka fails", filter(true, c("user", exact, ptr("")))),
+		filter(false, c("user", exact, new(""))),
+		otherwise("nobody has an empty name; Kafka fails", filter(true, c("user", exact, new("")))),
 		otherwise("a match without its name is an invalid request; Kafka fails", filter(false, c("user", exact, nil))),
 		otherwise("an unknown match is an invalid request; Kafka fails", filter(false, c("user", 7, nil))),
 		rawBody(48, 0, 255, 255, 255, 255, 0))

@@ -106,7 +106,7 @@ func makeSets(t *testing.T) map[string][]byte {
 	}
 	for _, name := range names {
 		set := []byte(read(t, name))
-		for magic := int8(0); magic < 2; magic++ {
+		for magic := range int8(2) {
 			out, err := record.ConvertDown(set, record.ConvertOptions{Magic: magic})
 			if err == nil {
 				sets[fmt.Sprintf("v%d-of-%s", magic, strings.TrimSuffix(filepath.Base(name), ".set"))] = out

@@ -30,9 +30,6 @@ func NewAdmin(t testing.TB, seeds []string) *Admin {
 	return &Admin{kadm.NewClient(client), client}
 }
 
-// Text is a pointer to a config's value.
-func Text(s string) *string { return &s }
-
 // CreateTopic makes a topic with an assignment that rotates over the brokers.
 func CreateTopic(t testing.TB, a *Admin, topic string, partitions int, brokers []int32, configs map[string]*string) {
 	t.Helper()

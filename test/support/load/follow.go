@@ -48,8 +48,7 @@ func Follow(t testing.TB, topic string, partitions int, seeds []string, opts ...
 			f.mu.Lock()
 			fetches.EachRecord(f.readLocked)
 			fetches.EachError(func(topic string, p int32, err error) {
-				var lost *kgo.ErrDataLoss
-				if errors.As(err, &lost) {
+				if _, ok := errors.AsType[*kgo.ErrDataLoss](err); ok {
 					f.wrong = append(f.wrong, fmt.Sprintf("%s-%d: %v", topic, p, err))
 				}
 			})

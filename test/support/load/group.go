@@ -74,8 +74,7 @@ func (g *Group) poll(ctx context.Context, client *kgo.Client) {
 	defer client.AllowRebalance()
 	fetches := client.PollFetches(ctx)
 	fetches.EachError(func(topic string, p int32, err error) {
-		var lost *kgo.ErrDataLoss
-		if errors.As(err, &lost) {
+		if _, ok := errors.AsType[*kgo.ErrDataLoss](err); ok {
 			g.mu.Lock()
 			g.mu.wrong = append(g.mu.wrong, fmt.Sprintf("%s-%d: %v", topic, p, err))
 			g.mu.Unlock()

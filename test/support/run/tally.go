@@ -295,9 +295,10 @@ func (t *tally) fail(name, repeat string, output []string) {
 	if n := len(output); n > reasonLines {
 		output = slices.Concat(output[:reasonLines/2], []string{"    ..."}, output[n-reasonLines/2:])
 	}
-	summary := "FAIL  " + name + "\n"
+	var summary strings.Builder
+	summary.WriteString("FAIL  " + name + "\n")
 	for _, line := range output {
-		summary += fmt.Sprintf("%.300s\n", strings.TrimSuffix(line, "\n"))
+		fmt.Fprintf(&summary, "%.300s\n", strings.TrimSuffix(line, "\n"))
 	}
-	t.failures = append(t.failures, summary+footer)
+	t.failures = append(t.failures, summary.String()+footer)
 }

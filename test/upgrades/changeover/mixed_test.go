@@ -147,9 +147,9 @@ func (c *mixedCluster) interruptOperations(controller, frozen, victim *fixture.N
 	frozen.Freeze()
 	c.createZnode(znode.DeleteTopicPath(deleted), nil)
 	c.createZnode(znode.ReassignPartitions, znode.EncodeReassignments([]znode.Reassignment{
-		{TopicPartition: wire.TopicPartition{Topic: arriving}, Replicas: idsOf(frozen)},
-		{TopicPartition: wire.TopicPartition{Topic: leaving}, Replicas: idsOf(bystander, controller)},
-		{TopicPartition: wire.TopicPartition{Topic: elected}, Replicas: idsOf(frozen, bystander)},
+		{Topic: arriving, Replicas: idsOf(frozen)},
+		{Topic: leaving, Replicas: idsOf(bystander, controller)},
+		{Topic: elected, Replicas: idsOf(frozen, bystander)},
 	}))
 	real.Until(c.t, stallLimit, "the new order of "+elected, func() bool {
 		return slices.Equal(c.assignments(elected)[0].Replicas, idsOf(frozen, bystander))

@@ -32,7 +32,7 @@ func releasedSetAsideFilesCanBeRestored(t *testing.T, r release) {
 			return p.Leader == leader && len(p.ISR) == inSync
 		})
 	}
-	load.CreateTopic(t, admin, "orders", 1, []int32{2, 3}, map[string]*string{"unclean.leader.election.enable": load.Text("true")})
+	load.CreateTopic(t, admin, "orders", 1, []int32{2, 3}, map[string]*string{"unclean.leader.election.enable": new("true")})
 	until(2, 2)
 	behind.Stop()
 	until(2, 1)

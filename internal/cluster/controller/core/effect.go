@@ -188,14 +188,15 @@ func (t Timer) String() string  { return "timer " + t.After.String() }
 func (r Resign) String() string { return "resign: " + r.Reason }
 
 func (l Log) String() string {
-	s := fmt.Sprintf("log %s %s", l.Level, l.Text)
+	var s strings.Builder
+	fmt.Fprintf(&s, "log %s %s", l.Level, l.Text)
 	for i := 0; i+1 < len(l.Attrs); i += 2 {
-		s += fmt.Sprintf(" %v=%v", l.Attrs[i], l.Attrs[i+1])
+		fmt.Fprintf(&s, " %v=%v", l.Attrs[i], l.Attrs[i+1])
 	}
 	if l.Cause != "" {
-		s += " reason=" + l.Cause
+		s.WriteString(" reason=" + l.Cause)
 	}
-	return s
+	return s.String()
 }
 
 // requestString formats a request for traces, one line per partition.

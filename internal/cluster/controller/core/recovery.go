@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
@@ -333,19 +334,20 @@ func (m *Machine) readLineages(parts []*partition) {
 
 // whyRecovering explains the wait and how to end it.
 func (m *Machine) whyRecovering(p *partition) string {
-	why := fmt.Sprintf("Partition %d has no leader: %s", p.id, p.offlineReason)
+	var why strings.Builder
+	fmt.Fprintf(&why, "Partition %d has no leader: %s", p.id, p.offlineReason)
 	if unreported := m.unreported(p); len(unreported) > 0 {
-		why += fmt.Sprintf(". Replicas %v have not reported their logs", unreported)
+		fmt.Fprintf(&why, ". Replicas %v have not reported their logs", unreported)
 	}
 	for _, id := range m.withStatus(p, reportReceived) {
-		why += fmt.Sprintf("; replica %d ends at offset %d", id, p.reports[id].Offset)
+		fmt.Fprintf(&why, "; replica %d ends at offset %d", id, p.reports[id].Offset)
 		if epoch := p.reports[id].Epoch; epoch >= 0 {
-			why += fmt.Sprintf(" in leader epoch %d", epoch)
+			fmt.Fprintf(&why, " in leader epoch %d", epoch)
 		}
 	}
 	if down := without(m.unreported(p), m.onlineReplicas(p)); len(down) > 0 {
-		why += fmt.Sprintf(". Start brokers %v, or repair their log directories", down)
+		fmt.Fprintf(&why, ". Start brokers %v, or repair their log directories", down)
 	}
-	return why + fmt.Sprintf(". To elect a live replica now, at the risk of losing records: "+
+	return why.String() + fmt.Sprintf(". To elect a live replica now, at the risk of losing records: "+
 		"barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --topic %s --partition %d", p.topic.name, p.id)
 }

@@ -84,7 +84,7 @@ func testConfig() Config {
 // The tree.
 
 func (w *world) fire(kind, path string) {
-	for _, k := range strings.Fields(kind) {
+	for k := range strings.FieldsSeq(kind) {
 		if w.watches[k+" "+path] {
 			delete(w.watches, k+" "+path)
 			w.incoming = append(w.incoming, Changed{path})
@@ -392,13 +392,7 @@ func (w *world) settle() {
 		if w.doIO() || w.deliver() {
 			continue
 		}
-		idle := true
-		for _, id := range slices.Sorted(maps.Keys(w.brokers)) {
-			if w.respond(id) {
-				idle = false
-				break
-			}
-		}
+		idle := !slices.ContainsFunc(slices.Sorted(maps.Keys(w.brokers)), w.respond)
 		if idle {
 			return
 		}
