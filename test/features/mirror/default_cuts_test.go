@@ -42,6 +42,7 @@ func failOverAtRandom(t *testing.T) {
 		standby.Start(standby.Node(1))
 	}
 
+	standby.Await("mirror status", "If the source is lost", "later records are set aside (", "--latest keeps them")
 	standby.Await("mirror failover --name primary --dry-run", "s old) set aside (", "at present)")
 	fixture.Contains(t, standby.Run("mirror failover --name primary --timeout 2m"), "The failover went back to the cut of")
 	isExact(t, b, standby)
