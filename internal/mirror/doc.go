@@ -85,6 +85,6 @@
 //  19. No command adds topics to a link if that would admit readers whom the source's ACLs may keep out, or
 //     give their records another registry's schemas, unless the command accepts that (admit.go).
 //  20. Unless an operator has chosen, a new link is consistent until its source definitely offers no cuts, and
-//     again once it has one (cut_default.go). Its failover goes back to the recovery point, whatever its age. If
-//     there is none that it can reach, it keeps all records, and says why.
+//     again once it has one (cut_default.go). Its failover sets no record aside for an old point unless the
+//     operator accepts that age. If there is no point that it can reach, it keeps all records, and says why.
 package mirror

@@ -29,19 +29,15 @@ const (
 	orGiveUp = "`mirror failover --latest` stops going back, and ends exactly-once processing"
 )
 
-// unusableCut is the error of a failover that has no point to go back to, or none that its request accepts.
-type unusableCut struct {
-	reason string
-	advice string // sentences, each followed by a space
-}
+// unusableCut is the error of a failover that has no point to go back to.
+type unusableCut struct{ reason string }
 
 func (e unusableCut) Error() string {
-	return fmt.Sprintf("the failover changed nothing: %s. %s%s", e.reason, e.advice, orLatest)
+	return fmt.Sprintf("the failover changed nothing: %s. %s", e.reason, orLatest)
 }
 
 // requiresCut reports whether an operator has asked for a recent cut, with --consistent or --max-age. The failover
-// then changes nothing without one. Any other goes back to a point of whatever age, and keeps all records if it
-// cannot: an old point still has whole transactions, and the later records are set aside, not deleted.
+// then changes nothing without one. Any other keeps all records if there is no point that it can go back to.
 func requiresCut(link state.LinkNode, request Request) bool {
 	return link.Consistent || (request.MaxAge > 0 && !request.AtLastContact)
 }
@@ -90,17 +86,18 @@ func (m *Manager) choosePoint(ctx context.Context, link state.LinkNode, request 
 		}
 	}
 
+	isTooOld := request.MaxAge > 0 && behind > request.MaxAge
+	losesRecords := func(topic string) bool { return m.previewRewind(point, current, topic, all).SetAside > 0 }
 	switch {
 	case errors.Is(err, plan.ErrNotReached):
 		return nil, err
 	case err != nil:
 		return nil, unusableCut{reason: fmt.Sprintf("it cannot go back to the last cut (%v)", err)}
-	case behind > request.MaxAge && requiresCut(link, request):
-		return nil, unusableCut{
-			reason: fmt.Sprintf("the last complete cut is from %s, %v ago, and --max-age is %v",
-				point.Time.UTC().Format(time.RFC3339), age.Round(time.Second), request.MaxAge),
-			advice: fmt.Sprintf("%s`--max-age %v` goes back to it, and sets later records aside. ", why, SufficientMaxAge(age)),
-		}
+	case isTooOld && (requiresCut(link, request) || slices.ContainsFunc(topics, losesRecords)):
+		// Only the operator can weigh so many records against whole transactions.
+		return nil, fmt.Errorf("the failover changed nothing: the last complete cut is from %s, %v ago, and --max-age is %v. %s"+
+			"`--max-age %v` goes back to it, and sets later records aside. %s", point.Time.UTC().Format(time.RFC3339),
+			age.Round(time.Second), request.MaxAge, why, SufficientMaxAge(age), orLatest)
 	}
 
 	if err := m.checkCoordinators(); err != nil { // the groups could not get the cut's offsets

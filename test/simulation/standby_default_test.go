@@ -78,13 +78,15 @@ func TestADefaultLinkOutlastsAnOutageAndCanGiveUpItsCuts(t *testing.T) {
 }
 
 //race:off has one actor
-func TestADefaultLinkGoesBackToAnOldPointAndKeepsWhatItSetsAside(t *testing.T) {
+func TestADefaultLinkGoesBackToAnOldPointOnlyIfItsAgeIsAccepted(t *testing.T) {
 	rehearseScript(t, plainLinks, "wait", func(x *regions) {
 		x.replaceLink()
 		x.stallPointAndWrite()
 
 		x.succeeds(x.standby, "mirror failover --name own --dry-run", "the last complete cut (10m", "(2 records at present)")
-		x.succeeds(x.standby, "mirror failover --name own", "went back to the cut of", "own-0: 2 offsets")
+		x.fails(x.standby, "mirror failover --name own", "changed nothing", "`--max-age 20m0s` goes back to it", "--latest")
+		x.succeeds(x.standby, "get-offsets --topic own", "own:0:2")
+		x.succeeds(x.standby, "mirror failover --name own --max-age 20m", "went back to the cut of", "own-0: 2 offsets")
 		wait(x.ctx, time.Minute)
 		x.succeeds(x.standby, "status", "keeps files of truncated records (1)")
 	})
