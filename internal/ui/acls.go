@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"strings"
 
 	"barnabas/internal/operation"
@@ -47,7 +48,8 @@ func getACLs(r *request) (any, error) {
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		err = operation.WithMessage(err, "The UI's principal lacks Describe on the cluster.")
 	}
-	if err != nil && !errors.Is(err, wire.ErrOmittedACLs) { // the list of problems names those
+	hasOmitted := errors.Is(err, wire.ErrOmittedACLs)
+	if err != nil && !hasOmitted {
 		return nil, err
 	}
 
@@ -60,7 +62,14 @@ func getACLs(r *request) (any, error) {
 	sortRows(r, rows, func(a aclRow, _ string) (int64, string) {
 		return 0, strings.Join([]string{a.Principal, a.Type, a.Resource, a.Pattern, a.Operation, a.Permission, a.Host}, " ")
 	})
-	return paginate(r, rows), nil
+	page := paginate(r, rows)
+	if hasOmitted {
+		page.Warning = &problem{
+			Message: fmt.Sprintf("Some ACLs cannot be listed, because a name in them is longer than %d bytes. They are in force, and may deny access.", wire.MaxString),
+			Hint:    `"barnabas status" names them.`,
+		}
+	}
+	return page, nil
 }
 
 func (a aclRow) resource() string {

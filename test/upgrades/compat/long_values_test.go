@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,6 +35,23 @@ func sendWithLong(t *testing.T, addr string, r kmsg.Request, long string) kmsg.R
 	response, err := conn.Read(r, 1, time.Minute)
 	fixture.Check(t, err)
 	return response
+}
+
+// aclPage returns what the web UI shows of the ACLs.
+func aclPage(t *testing.T, u fixture.User) string {
+	address := "127.0.0.1:" + real.FreePort(t)
+	real.Start(t, "ui", u.Command("ui --listen "+address))
+	var page []byte
+	real.Until(t, time.Minute, "the web UI", func() bool {
+		response, err := http.Get("http://" + address + "/api/acls")
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		page, err = io.ReadAll(response.Body)
+		return err == nil
+	})
+	return string(page)
 }
 
 //problem:causes value-too-long only an earlier release stores such a value
@@ -77,6 +96,7 @@ func TestLongValuesOfAnEarlierReleaseStayInForceAndCanBeDeleted(t *testing.T) {
 	fixture.Lacks(t, c.Succeeds("topics list", "usual"), "closed")
 	c.Await(status, code, key+" of topic moving", "the ACL Deny Read on", "User:xxx")
 	c.Succeeds("acls list", "User:listed", "cannot be listed")
+	fixture.Contains(t, aclPage(t, c.User), "User:listed", "cannot be listed")
 	c.Succeeds("configs describe usual", "retention.ms")
 	c.Fails("configs describe moving", key, "longer than")
 	java := real.Run(t, 5*time.Minute, real.Java(t, "4.4.0", "testdata/ListTheRest.java", addr))
