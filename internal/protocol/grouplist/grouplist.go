@@ -134,6 +134,9 @@ func Settle(ctx context.Context, list func() (kadm.ListedGroups, error)) (kadm.L
 	began := time.Now()
 
 	listed, err := list()
+	if errors.Is(err, errMoving) { // a broker that was paused has used up the time, but responds again
+		began = time.Now()
+	}
 	for len(Failures(err)) > 0 && time.Since(began) < settleTime && pacing.Sleep(ctx, pause) {
 		again, againErr := list()
 		if againErr != nil && ctx.Err() != nil { // the earlier attempt has more groups, and the real cause

@@ -139,3 +139,25 @@ func TestAShortMoveOfACoordinatorIsNoError(t *testing.T) {
 		}
 	})
 }
+
+func TestACoordinatorThatIsReplacedDuringAPauseIsNoError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{brokers: []condition{healthy, deposed}}
+		resumes := time.Now().Add(8 * time.Second)
+		describe := func() (*kmsg.MetadataResponse, error) {
+			if time.Now().After(resumes) {
+				c.brokers[1] = replaced
+			}
+			return c.describe()
+		}
+		send := func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+			if broker == 1 {
+				<-time.After(time.Until(resumes))
+			}
+			return c.send(ctx, broker, r)
+		}
+		if listed, err := OfCluster(t.Context(), describe, send); len(listed) != 2 || err != nil {
+			t.Errorf("groups = %q, %v; want both", listed.Groups(), err)
+		}
+	})
+}
