@@ -40,7 +40,7 @@ func produce(ctx context.Context, topic string, value []byte) {
 }
 
 func consume(ctx context.Context, topic string) []byte {
-	consumer := connect(kgo.ConsumerGroup("bakery"), kgo.ConsumeTopics(topic))
+	consumer := connect(kgo.ConsumerGroup("bakery"), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer consumer.Close()
 	record := next(ctx, consumer)
 	check(consumer.CommitRecords(ctx, record))

@@ -49,6 +49,7 @@ func run(brokers, caFile, passwordFile string) error {
 		kgo.SASL(login.AsSha512Mechanism()),
 		kgo.ConsumerGroup("bakery"),
 		kgo.ConsumeTopics("orders"),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // skip nothing if a commit is past the end
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.AutoCommitMarks(),      // commit only what is processed
 		kgo.BlockRebalanceOnPoll(), // keep the partitions until then
