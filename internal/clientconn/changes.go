@@ -63,12 +63,19 @@ type changes struct {
 func (*changes) OnClientClosed(*kgo.Client) {}
 
 func changesOf(k *kgo.Client) *changes {
-	for _, hook := range k.OptValue(kgo.WithHooks).([]kgo.Hook) {
-		if sent, ok := hook.(*changes); ok {
-			return sent
-		}
+	if sent, ok := hookOf[*changes](k); ok {
+		return sent
 	}
 	return &changes{}
+}
+
+func hookOf[T kgo.Hook](k *kgo.Client) (found T, ok bool) {
+	for _, hook := range k.OptValue(kgo.WithHooks).([]kgo.Hook) {
+		if found, ok = hook.(T); ok {
+			break
+		}
+	}
+	return found, ok
 }
 
 // Attempt runs one operation of a client that outlives it, and reports whether the response to a change was lost.

@@ -57,7 +57,9 @@ type Transport struct {
 type Connector struct {
 	Dial    security.DialFunc // that of its Transport
 	Options []kgo.Opt
-	onLost  func(*UnknownResultError)
+
+	onLost    func(*UnknownResultError)
+	roundTrip *roundTrip
 }
 
 // New reads the key stores that the properties name, and opens no connection. more override the options of each client.
@@ -79,11 +81,13 @@ func New(c Config, more ...kgo.Opt) (*Connector, error) {
 	if id == "" {
 		id = "adminclient-" + strconv.Itoa(rand.IntN(100000))
 	}
+	trip := &roundTrip{}
 	options := []kgo.Opt{
+		kgo.WithHooks(trip),
 		kgo.SeedBrokers(seeds...), kgo.ClientID(id), kgo.DisableClientMetrics(), kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RetryBackoffFn(func(n int) time.Duration { return min(time.Duration(n)*50*time.Millisecond, time.Second) }), kgo.RequestRetries(8),
 	}
-	return &Connector{transport.Dial, slices.Concat(options, limits.options(), transport.Options, more), c.OnLost}, nil
+	return &Connector{transport.Dial, slices.Concat(options, limits.options(), transport.Options, more), c.OnLost, trip}, nil
 }
 
 // Open returns a client, which the caller closes. It opens no connection.

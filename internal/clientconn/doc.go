@@ -1,6 +1,7 @@
 // Package clientconn connects the commands, the web UI and the REST proxy to a cluster. A [Connector]
 // opens franz-go clients from Java's client properties, a [Watch] makes a silent broker fail like a
-// crashed one, and [Ask] reads from whichever broker responds.
+// crashed one, and [Ask] reads from whichever broker responds. [NetworkTime] keeps short
+// time limits from failing on a slow network.
 //
 // A Watch has one lock, and one goroutine for each broker that is in use. Each client's record of
 // changes has one lock. Neither is held across I/O, or while the other is taken.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 
@@ -133,10 +134,10 @@ func (r *request) may(op acl.Operation) bool { return r.clusterRights().operatio
 // clusterRights asks the cluster unless it has just done so. Without a response, the last one stands.
 func (r *request) clusterRights() *clusterRights {
 	known := r.identity.rights.Load()
-	timeout := rightsTimeout
+	timeout := rightsTimeout + clientconn.NetworkTime(r.kafka)
 	if known == nil {
 		known = &clusterRights{operations: acl.Cluster.Operations()}
-		timeout = detailTimeout // there is no earlier response to go by
+		timeout = r.detailLimit() // there is no earlier response to go by
 	}
 	if time.Since(known.checked) < rightsLifetime {
 		return known

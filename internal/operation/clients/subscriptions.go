@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/prose"
@@ -35,7 +36,7 @@ type subscriptions struct {
 func findSubscriptions(ctx context.Context, k *kgo.Client, timeout time.Duration) subscriptions {
 	all := subscriptions{topics: map[string]bool{}}
 	at := func(broker int32) *coordinator {
-		return &coordinator{broker: k.Broker(int(broker)), timeout: timeout, topics: map[string]bool{}}
+		return &coordinator{broker: k.Broker(int(broker)), timeout: timeout + clientconn.NetworkTime(k), topics: map[string]bool{}}
 	}
 
 	// With Describe on the cluster, the list also has the groups that the caller may not describe.

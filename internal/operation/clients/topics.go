@@ -172,7 +172,7 @@ func (s *survey) askBroker(ctx context.Context, broker int32, topics []*TopicUse
 		}
 
 		var response table.TopicsResponse
-		asking, cancel := context.WithTimeout(ctx, s.timeout)
+		asking, cancel := context.WithTimeout(ctx, s.timeout+clientconn.NetworkTime(s.client))
 		err := command.Call(asking, s.client.Broker(int(broker)).RetriableRequest, table.TopicsCommand, selection, &response)
 		cancel()
 		if err != nil {

@@ -169,7 +169,7 @@ func askAll(ctx context.Context, k *kgo.Client, brokers []broker, timeout time.D
 }
 
 func ask(ctx context.Context, k *kgo.Client, node int32, timeout time.Duration, in eventreq.Request) part {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout+clientconn.NetworkTime(k))
 	defer cancel()
 	missing := func(cause GapCause) part { return missingPart(node, cause, absences[cause]) }
 	b := k.Broker(int(node))

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/adminreq"
@@ -105,7 +106,7 @@ type whyResponse struct {
 
 // askBrokers asks all brokers at once, so that a frozen one delays no other.
 func askBrokers(ctx context.Context, k *kgo.Client, brokers []int32, topic string) []whyResponse {
-	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout+clientconn.NetworkTime(k))
 	defer cancel()
 	responses := make([]whyResponse, len(brokers))
 	var wg sync.WaitGroup

@@ -60,7 +60,7 @@ func List(ctx context.Context, k *kgo.Client, timeout time.Duration) (Listing, e
 		return Listing{}, err
 	}
 
-	asking, cancel := context.WithTimeout(ctx, timeout)
+	asking, cancel := context.WithTimeout(ctx, timeout+clientconn.NetworkTime(k))
 	defer cancel()
 	var totals []adminreq.Team
 	var totalsErr error

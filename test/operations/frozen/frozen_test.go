@@ -84,8 +84,7 @@ func TestALongRoundTripFailsNoReader(t *testing.T) {
 	near := runOnHealthyCluster(t, allReaders(t, c.User))
 
 	readers := allReaders(t, c.At(strings.Join(distant, ",")))
-	// The pages share one client, and their time limits include the wait for each other.
-	checkNoneFails(t, readers, near, runInTurns(readers, 6))
+	checkNoneFails(t, readers, near, runAtOnce(readers))
 }
 
 // checkNoneFails allows status to call the cluster degraded, which is its result.

@@ -187,17 +187,11 @@ func allReaders(t *testing.T, u fixture.User) []reader {
 	return append(readingCommands(u, dir), readingPages(t, u)...)
 }
 
-func runAtOnce(readers []reader) []outcome { return runInTurns(readers, len(readers)) }
-
-// runInTurns runs at most some readers at a time.
-func runInTurns(readers []reader, most int) []outcome {
-	turns := make(chan struct{}, most)
+func runAtOnce(readers []reader) []outcome {
 	outcomes := make([]outcome, len(readers))
 	var running sync.WaitGroup
 	for i, r := range readers {
-		turns <- struct{}{}
 		running.Go(func() {
-			defer func() { <-turns }()
 			began := time.Now()
 			output, status := r.run()
 			outcomes[i] = outcome{output, status, time.Since(began)}
