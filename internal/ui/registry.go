@@ -1,11 +1,13 @@
 package ui
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"regexp"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation/registries"
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
@@ -19,6 +21,9 @@ const (
 	registryFoundFor   = time.Minute
 	registryMissingFor = 5 * time.Second
 )
+
+// ownRegistryTimeout is about how long a broker may be silent. The Watch does not see its registry's connections.
+const ownRegistryTimeout = 10 * time.Second
 
 // foundRegistry is the cluster's own registry. Holding busy guards the other fields.
 type foundRegistry struct {
@@ -72,6 +77,24 @@ func (r *request) registryClient() (*sr.Client, error) {
 			"Set schema.registry.listen on a broker, or name another registry with --schema-registry or ui.schema.registry.url."}
 	}
 	return registry.Client(), nil
+}
+
+// fromRegistry keeps a page from waiting for the registry of a broker that hangs.
+func fromRegistry(handle handler) handler {
+	return func(r *request) (any, error) {
+		if _, err := r.registryClient(); err != nil { // the search has its own time
+			return nil, err
+		}
+		if r.identity.registry != nil {
+			return handle(r)
+		}
+
+		ctx, cancel := context.WithTimeout(r.ctx, ownRegistryTimeout+clientconn.NetworkTime(r.kafka))
+		defer cancel()
+		bounded := *r
+		bounded.ctx = ctx
+		return handle(&bounded)
+	}
 }
 
 func isNotFound(err error) bool {
