@@ -205,6 +205,17 @@ func TestASummaryCountsTheWorstFirst(t *testing.T) {
 	}
 }
 
+func TestASummaryCountsALossOnceThatTwoCoordinatorsHaveSeen(t *testing.T) {
+	h := assemble(responses(1000,
+		withCount(lasting(1, eventreq.Deleted, group("g"), 30, 40), 5, "c"),
+		withCount(lasting(2, eventreq.Deleted, group("g"), 300, 300), 7, "c"),
+	), Query{Since: night})
+	expectTexts(t, Condense(h.Events), "group g lost 12 unread records of c to retention or a deletion")
+	if got, want := Summarize(h.Events), "1 loss of unread records"; got != want {
+		t.Errorf("summary = %q, want %q", got, want)
+	}
+}
+
 func TestTheLatestEventsKeepALossAndNoCauseInThePresentTense(t *testing.T) {
 	past := lasting(1, "some-code", group("g"), 9000, 9060)
 	past.Text = "g is stuck"

@@ -85,13 +85,21 @@ var summaryNouns = []string{
 // Summarize counts the events by what they are, as in "1 node failure, 3 changes". It returns "" if nothing has happened.
 func Summarize(events []Event) string {
 	counts := map[string]int64{}
+	var summed []Event
 	for _, e := range events {
-		switch noun := summaryNoun(&e); e.Kind {
-		case eventreq.FailedLogins:
+		switch noun := summaryNoun(&e); {
+		case e.Kind == eventreq.FailedLogins:
 			counts[noun] += e.Count
+		case isCountedApart(e.Kind):
+			summed = append(summed, e)
 		default:
 			counts[noun]++
 		}
+	}
+
+	// The parts of a loss or a loop are one line, which does not say how many there were.
+	for _, line := range joinRepeats(summed) {
+		counts[summaryNoun(&line)]++
 	}
 
 	var parts []string

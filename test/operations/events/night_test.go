@@ -64,7 +64,7 @@ func TestEventsExplainABadNight(t *testing.T) {
 		"who changed the retention, and from what": `bob set retention.ms of clicks from 3d to 20s`,
 		"who moved the group":                      `(?s)bob moved group billing back by .*carol moved group billing forward`,
 		"from which offsets":                       fmt.Sprintf(`clicks-0 from %d to 0, clicks-1 from %d to 0, clicks-2 from %d to 0`, old...),
-		"did a running group lose records":         `group dashboard lost [\d,]+ unread records of clicks`,
+		"did a running group lose records":         `group dashboard lost (at least )?[\d,]+ unread records of clicks`,
 		"which node flapped, and when":             `(?s):\d\d  node 3 crashed or was killed.*:\d\d  node 3 was unreachable for`,
 		"were disks full, and writes rejected":     `had a full disk for .*acks=all were rejected`,
 		"who flooded, and how fast":                `writes to clicks rose from .* to \d.* MiB/s .*loader \(client backfill\)`,
