@@ -17,6 +17,8 @@ type episode struct {
 	visible bool
 	stored  int64               // the Count of its last line
 	skipped map[int32]lateFetch // of eventreq.Skipped: the last one of each partition
+	// isUnowned means that an eventreq.Skipped has a loss that no group's warning reports.
+	isUnowned bool
 }
 
 type episodeKey struct {

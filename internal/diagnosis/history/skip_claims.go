@@ -42,13 +42,16 @@ type skipLog struct {
 
 type loggedSkip struct {
 	skip
+	addedAt   time.Time
 	seenAt    time.Time
 	claimant  string    // the first group that has claimed it
 	claimedAt time.Time // zero while none has
 	disputed  bool      // a second group has
+	awarded   bool      // the claimant's coordinator has been told that it is its own
 }
 
-func (l *skipLog) add(tp wire.TopicPartition, s skip, now time.Time) {
+// add returns false if the partition has no room for the skip, which no group can then claim.
+func (l *skipLog) add(tp wire.TopicPartition, s skip, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -57,18 +60,19 @@ func (l *skipLog) add(tp wire.TopicPartition, s skip, now time.Time) {
 	for _, known := range logged {
 		if known.Client == s.Client && known.Offset == s.Offset {
 			known.Start, known.seenAt = s.Start, now
-			return
+			return true
 		}
 	}
 	if len(logged) == maxSkips {
-		return
+		return false
 	}
 
 	if l.mu.partitions == nil {
 		l.mu.partitions = map[wire.TopicPartition][]*loggedSkip{}
 	}
 	s.ID = rand.Int64() // a claim may reach the partition's next leader
-	l.mu.partitions[tp] = append(logged, &loggedSkip{skip: s, seenAt: now})
+	l.mu.partitions[tp] = append(logged, &loggedSkip{skip: s, addedAt: now, seenAt: now})
+	return true
 }
 
 // claim notes a group's claims, and returns the partition's skips as that group sees them.
@@ -83,10 +87,34 @@ func (l *skipLog) claim(tp wire.TopicPartition, group string, claims []int64, no
 			}
 			logged.disputed = logged.disputed || logged.claimant != group
 			s.IsAwarded = !logged.disputed && now.Sub(logged.claimedAt) >= wait
+			logged.awarded = logged.awarded || s.IsAwarded
 		}
 		skips = append(skips, s)
 	}
 	return skips
+}
+
+// topicReader is a client id that reads a topic.
+type topicReader struct{ topic, client string }
+
+// unowned returns the readers with a skip that no group will be awarded: none has claimed it in time, two have,
+// or the claimant's coordinator has stopped asking.
+func (l *skipLog) unowned(now time.Time, wait time.Duration) map[topicReader]bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	readers := map[topicReader]bool{}
+	for tp, logged := range l.mu.partitions {
+		for _, s := range logged {
+			deadline := s.addedAt.Add(wait)
+			if !s.claimedAt.IsZero() {
+				deadline = s.claimedAt.Add(2 * wait)
+			}
+			if !s.awarded && (s.disputed || !now.Before(deadline)) {
+				readers[topicReader{tp.Topic, s.Client}] = true
+			}
+		}
+	}
+	return readers
 }
 
 // expire removes the skips that were last seen before a time.

@@ -57,7 +57,7 @@ func (s *Service) countSkip(k lateFetch) {
 	}
 
 	k.client = shortClientID(k.client)
-	s.skips.add(k.TopicPartition, skip{Client: k.client, Offset: k.offset, Start: k.start}, time.Now())
+	isLogged := s.skips.add(k.TopicPartition, skip{Client: k.client, Offset: k.offset, Start: k.start}, time.Now())
 	s.touch(eventreq.Skipped, problem.Topic(k.Topic), k.user+" "+k.client, s.scaled(skipQuiet), func(e *episode) bool {
 		if e.skipped == nil {
 			e.skipped = map[int32]lateFetch{}
@@ -71,6 +71,7 @@ func (s *Service) countSkip(k lateFetch) {
 		}
 		e.Count += max(0, k.start-uncounted)
 		e.skipped[k.Partition] = k
+		e.isUnowned = e.isUnowned || !isLogged
 		return true
 	})
 }
