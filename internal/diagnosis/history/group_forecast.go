@@ -24,6 +24,8 @@ const (
 	behindTime = 30 * time.Second
 	// longestStep bounds what one check adds to a wait. No group can commit while its coordinator is paused.
 	longestStep = 30 * time.Second
+	// handoverTime is the age of a commit from which another coordinator has seen it, if it is new to this one.
+	handoverTime = time.Minute
 
 	// never is before all times of a forecast, and far enough from the limit for a subtraction.
 	never = time.Duration(math.MinInt64 / 2)
@@ -87,6 +89,8 @@ type position struct {
 	hasMoved  bool // no backlog has been searched since the offset changed
 	isBehind  bool // the group did not catch up with its last commit
 	isLeft    bool // the members have stopped subscribing to the topic, and the offset is left over
+	// isInherited means that another coordinator has watched the position, and this one has not yet looked for a loss.
+	isInherited bool
 }
 
 func newGroupForecast(scaled func(time.Duration) time.Duration) *groupForecast {
@@ -212,6 +216,7 @@ func (f *groupForecast) alignPositions(g *watchedGroup, sampled []group.Position
 		}
 		activeAt := f.timeOfCommit(s.CommittedAt, wallMs)
 		g.positions[i] = position{Position: s, start: -1, firstRecord: -1, activeAt: activeAt, hasMoved: true}
+		g.positions[i].isInherited = f.now-activeAt > handoverTime // not scaled, since a busy test's checks are late
 		g.commits[1] = max(g.commits[1], activeAt)
 	}
 }
@@ -287,7 +292,16 @@ func (f *groupForecast) judgePosition(g *watchedGroup, p *position, b *backlog, 
 		}
 		return l
 	}
-	l.records = f.countSkipped(g, p, b) + f.countPassed(g, p, b)
+	l.records = f.countSkipped(g, p, b)
+	passed := f.countPassed(g, p, b)
+
+	// Each coordinator finds the commit of a stopped group below the start again. That is a warning, but no new event.
+	if p.isInherited && passed > 0 {
+		f.remember(loss{group: g.id, topic: p.Topic, records: passed, at: f.now})
+	} else {
+		l.records += passed
+	}
+	p.isInherited = p.isInherited && p.start < 0 // countPassed needs two checks
 	p.settle(b)
 	return l
 }

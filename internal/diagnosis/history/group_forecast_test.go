@@ -288,6 +288,25 @@ func TestARecalledLossIsNotCountedAgain(t *testing.T) {
 	w.want(`group-lost-records: group "billing" has lost 100 unread records`)
 }
 
+func TestANewCoordinatorWarnsOfAnEarlierLossButRecordsOnlyLaterOnes(t *testing.T) {
+	w, _ := newGroupWorld(t, 7*day)
+	w.write(100)
+	w.start = 30 // before the first check
+	w.run(time.Hour)
+	for range 3 {
+		w.restart()
+		w.run(time.Hour)
+		w.want(`group-lost-records: group "billing" has lost 30 unread records`)
+	}
+
+	w.start = 50
+	w.run(time.Hour)
+	w.want(`group-lost-records: group "billing" has lost 50 unread records`)
+	if w.recorded != 50 {
+		t.Errorf("lost records in the events = %d, want 50", w.recorded)
+	}
+}
+
 func TestAQueueLosesWhatItsLeaderDrops(t *testing.T) {
 	w, g := newGroupWorld(t, 7*day)
 	g.IsShare, w.deleted = true, 5

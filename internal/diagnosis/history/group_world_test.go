@@ -37,6 +37,7 @@ type groupWorld struct {
 	// betweenSamples, if set, runs after a check has sampled the groups, and before it asks the leader.
 	betweenSamples func()
 	raised         map[problem.Code]bool // at any time
+	recorded       int64                 // the lost records in the events of all coordinators
 }
 
 type worldOffset struct {
@@ -140,7 +141,9 @@ func (w *groupWorld) check() {
 			backlogs[i] = w.describe(q)
 		}
 	}
-	w.forecast.judge(backlogs)
+	for _, l := range w.forecast.judge(backlogs) {
+		w.recorded += l.records
+	}
 	for _, p := range w.forecast.problems() {
 		w.raised[p.Code] = true
 	}
