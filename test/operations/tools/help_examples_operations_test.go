@@ -70,7 +70,8 @@ func TestExamplesOfOperatingACluster(t *testing.T) {
 	c.Start(c.Nodes...)
 	c.CreateTopicOn("orders", []int32{1, 2, 3})
 	c.Produce("orders", "a=first", "b=second")
-	c.Commit("billing", "orders", 0, 1)
+	c.Commit("billing", "orders", 0, 2)
+	c.Commit("billing", "orders", 0, 1) // a step back is an event
 
 	first := c.Node(1)
 	s := newExampleShell(t, c.Bootstrap, clusterCommands)
