@@ -14,7 +14,6 @@ import (
 
 	"barnabas/internal/tool/cli"
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 	"barnabas/test/support/relay"
 )
@@ -22,13 +21,9 @@ import (
 // unnoticed keeps a paused node in the metadata, and in its roles.
 var unnoticed = fixture.With(real.PatientPeers, "zookeeper.session.timeout.ms=40000")
 
+//tier:release limits the time on the clock, which needs a machine that is not busy
 func TestEveryReaderEndsInTimeBesideAFrozenNode(t *testing.T) {
-	nodes := []int{1}
-	if load.EveryVariant() {
-		nodes = []int{1, 2, 3}
-	}
-
-	for _, id := range nodes {
+	for id := 1; id <= 3; id++ {
 		t.Run(fmt.Sprint("node ", id), func(t *testing.T) {
 			c := startWithReaders(t)
 			readers := allReaders(t, c.User)
