@@ -156,7 +156,7 @@ func TestAReceiverThatFailsShowsEverywhereAndClears(t *testing.T) {
 	const hostile = "<!channel>@all```"
 	o.Produce("orders", "a=1", "b=2")
 	o.Commit(hostile, "orders", 0, 0)
-	o.DeleteRecords("orders", 0, 1)
+	o.DeleteRecords("orders", 0, 2) // a single offset that no check has seen may be a transaction's marker
 	texts := r.await("began group-lost-records group " + hostile)
 	fixture.Contains(t, texts, "‹!channel›＠all'''")
 	fixture.Lacks(t, texts, "<", "@")
