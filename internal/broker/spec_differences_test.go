@@ -41,11 +41,6 @@ var differences = []*difference{
 		fields: `ListOffsetsRequest v\d absent TimeoutMs|MetadataRequest v[0-3] absent AllowAutoTopicCreation`,
 		reason: "kmsg has another default. Our handlers read these requests without kmsg.",
 	},
-	{
-		parts:  []string{inKmsg},
-		fields: `UpdateFeaturesRequest v0 absent FeatureUpdates.UpgradeType`,
-		reason: "kmsg has another default. For version 0, our handler derives the type from AllowDowngrade.",
-	},
 }
 
 // comparison compares one part with the specs. Only the test's goroutine uses it.
