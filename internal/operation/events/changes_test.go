@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/protocol/problem"
@@ -126,7 +127,7 @@ func TestNoSentenceHasAControlCharacter(t *testing.T) {
 	}
 
 	peaks := []Peak{{Name: text, User: text, Client: text}}
-	texts := Peaks{Writes: peaks, Lags: peaks}.Describe()
+	texts := Peaks{Writes: peaks, Lags: peaks}.Describe(time.Local)
 	texts = append(texts, missingPart(1, GapFailed, text).missing.Reason)
 	add := func(e eventreq.Event) {
 		other, later := e, e

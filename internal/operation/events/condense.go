@@ -19,11 +19,13 @@ const (
 
 // Condense returns the lines of a list that a person reads. Repeats become one line with a count, and so do
 // the same change of several resources and the same problem of several at one time. Such a line has the
-// fields of its first event, and lasts until the end of its last.
-func Condense(events []Event) []Event { return joinSiblings(joinRepeats(events)) }
+// fields of its first event, and lasts until the end of its last. zone is that of the times in its sentence.
+func Condense(events []Event, zone *time.Location) []Event {
+	return joinSiblings(joinRepeats(events, zone))
+}
 
 // joinRepeats joins the events that happen to one resource again and again.
-func joinRepeats(events []Event) []Event {
+func joinRepeats(events []Event, zone *time.Location) []Event {
 	var runs [][]Event
 	latest := map[mergeKey]int{}
 	for _, e := range events {
@@ -41,7 +43,7 @@ func joinRepeats(events []Event) []Event {
 
 	lines := make([]Event, len(runs))
 	for i, run := range runs {
-		lines[i] = lineOfRepeats(run)
+		lines[i] = lineOfRepeats(run, zone)
 	}
 	return lines
 }
@@ -60,7 +62,7 @@ func repeats(last, e *Event) bool {
 	return e.Text == last.Text || isProgress && isSameRequest
 }
 
-func lineOfRepeats(run []Event) Event {
+func lineOfRepeats(run []Event, zone *time.Location) Event {
 	line, last := run[0], run[len(run)-1]
 	if len(run) == 1 {
 		return line
@@ -82,7 +84,7 @@ func lineOfRepeats(run []Event) Event {
 	}
 	line.Count, line.Effects, line.Open = total.Count, total.Effects, total.Open
 
-	lastAt := time.UnixMilli(last.Time).Format(time.TimeOnly)
+	lastAt := time.UnixMilli(last.Time).In(zone).Format(time.TimeOnly)
 	switch {
 	case isCountedApart(line.Kind): // its count already says how often
 		line.Text = line.describe(subject)

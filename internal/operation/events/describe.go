@@ -217,12 +217,12 @@ func describeFailedLogins(e *Event, _ string) string {
 }
 
 // Describe returns one line for each kind of figure that has a peak.
-func (p Peaks) Describe() (lines []string) {
+func (p Peaks) Describe(zone *time.Location) (lines []string) {
 	const most = 5
 	list := func(title string, peaks []Peak, describe func(peak Peak, at string) string) {
 		var parts []string
 		for _, peak := range peaks {
-			parts = append(parts, describe(peak, time.UnixMilli(peak.Time).Format("Jan 2 15:04")))
+			parts = append(parts, describe(peak, time.UnixMilli(peak.Time).In(zone).Format("Jan 2 15:04")))
 		}
 		if len(parts) > 0 {
 			lines = append(lines, printableLine(title+": "+prose.Join(parts, most, "; ")+"."))

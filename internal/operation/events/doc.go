@@ -1,5 +1,5 @@
 // Package events asks every broker for its history, and turns the responses into one [Event] for each
-// cause, with a sentence that a person can read. The commands events, status and why call it.
+// cause, with a sentence that a person can read. The commands events, status and why call it, and the web UI.
 //
 // A broker's response has records, which are what that broker saw. They pass these steps:
 //

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,7 +103,7 @@ func expectTexts(t *testing.T, events []Event, want ...string) {
 }
 
 func linesOf(recorded ...eventreq.Event) []Event {
-	return Condense(assemble(responses(86400, recorded...), Query{Since: night}).Events)
+	return Condense(assemble(responses(86400, recorded...), Query{Since: night}).Events, time.Local)
 }
 
 func TestEachCauseIsOneLine(t *testing.T) {
@@ -186,7 +187,7 @@ func TestTheFirstStartOfAClusterIsOneLineAndNothingToSummarize(t *testing.T) {
 	}
 	h := assemble(parts, Query{Since: night.Add(-RecentTime)})
 
-	expectTexts(t, Condense(h.Events)[:1], "nodes 1, 2, 3 started with release 0.14.0, and the history begins")
+	expectTexts(t, Condense(h.Events, time.Local)[:1], "nodes 1, 2, 3 started with release 0.14.0, and the history begins")
 	if summary := Summarize(h.Events); summary != "" {
 		t.Errorf("summary = %q, want none", summary)
 	}
@@ -210,7 +211,7 @@ func TestASummaryCountsALossOnceThatTwoCoordinatorsHaveSeen(t *testing.T) {
 		withCount(lasting(1, eventreq.Deleted, group("g"), 30, 40), 5, "c"),
 		withCount(lasting(2, eventreq.Deleted, group("g"), 300, 300), 7, "c"),
 	), Query{Since: night})
-	expectTexts(t, Condense(h.Events), "group g lost 12 unread records of c to retention or a deletion")
+	expectTexts(t, Condense(h.Events, time.Local), "group g lost 12 unread records of c to retention or a deletion")
 	if got, want := Summarize(h.Events), "1 loss of unread records"; got != want {
 		t.Errorf("summary = %q, want %q", got, want)
 	}
@@ -245,5 +246,32 @@ func TestEachBrokerThatIsMissingIsNamed(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("gaps = %q, want %q", got, want)
+	}
+}
+
+func TestTimesWithinSentencesAreInTheReadersZone(t *testing.T) {
+	_, east := night.Zone()
+	zone := time.FixedZone("two hours ahead", east+2*3600)
+	parts := responses(100, change(0, "DeleteRecords", "topic a", "offset.0=10"), change(30, "DeleteRecords", "topic a", "offset.0=20"))
+	parts[0].Begins = at(60)
+	h := assemble(parts, Query{Since: night, Zone: zone})
+
+	for want, got := range map[string]string{
+		"the last at 03:00:30":      Condense(h.Events, zone)[0].Text,
+		"begins on Jan 31 at 03:01": h.Gaps[0].Reason,
+		"on Jan 31 03:00":           Peaks{Lags: []Peak{{Name: "g", Value: 1, Time: at(0)}}}.Describe(zone)[0],
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("sentence = %q, want %q in it", got, want)
+		}
+	}
+}
+
+func TestAHistoryThatIsNotKeptDiffersFromAnOutage(t *testing.T) {
+	for cause, want := range map[GapCause]bool{GapKafka: true, GapOldRelease: true, GapOff: true, GapSilent: false} {
+		err := failureOf([]part{missingPart(1, cause, absences[cause]), missingPart(2, GapDown, absences[GapDown])})
+		if _, got := errors.AsType[NotKeptError](err); got != want {
+			t.Errorf("%q is a NotKeptError: %v, want %v", err, got, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,11 @@ type Query struct {
 	Figures bool
 	// Timeout is how long each broker may take.
 	Timeout time.Duration
+	// Zone is that of the times in the reasons of gaps. nil is this machine's.
+	Zone *time.Location
 }
+
+func (q Query) zone() *time.Location { return cmp.Or(q.Zone, time.Local) }
 
 // History is what all brokers remember of a time. Its JSON is documented in docs/reference/events.md.
 type History struct {
@@ -46,6 +51,11 @@ type History struct {
 
 // ErrDenied means that the caller may read no history.
 var ErrDenied = errors.New("the history needs Describe and DescribeConfigs on the cluster, or the membership of a team")
+
+// NotKeptError means that no broker has returned a history, and that some keep none. It says why.
+type NotKeptError string
+
+func (e NotKeptError) Error() string { return string(e) }
 
 // clockAllowance extends a query without an end, since the cluster's clock may be ahead of the caller's.
 const clockAllowance = time.Hour
@@ -84,7 +94,7 @@ func assemble(parts []part, q Query) *History {
 	h.Peaks = peaksOf(h.Figures, h.StepMs)
 
 	h.Events = q.ofNode(build(records, checkInterval(parts)))
-	h.Gaps = gapsOf(parts, q.Since.UnixMilli())
+	h.Gaps = gapsOf(parts, q.Since.UnixMilli(), q.zone())
 	return h
 }
 
@@ -135,7 +145,7 @@ func listBrokers(ctx context.Context, k *kgo.Client) ([]broker, error) {
 
 	listed, err := operation.AllBrokers(ctx, clientconn.AnyBroker{Client: k})
 	if command.LacksAPI(err) { // before 2.8
-		return nil, errors.New("the broker runs Apache Kafka, which keeps no history")
+		return nil, NotKeptError("the broker runs Apache Kafka, which keeps no history")
 	}
 
 	brokers := make([]broker, len(listed))
@@ -221,7 +231,13 @@ func failureOf(parts []part) error {
 	if len(gaps) == 0 {
 		return errors.New("the cluster lists no broker")
 	}
-	return errors.New(strings.Join(DescribeGaps(gaps), "; "))
+
+	reasons := strings.Join(DescribeGaps(gaps), "; ")
+	keepsNone := func(g Gap) bool { return g.Cause == GapKafka || g.Cause == GapOldRelease || g.Cause == GapOff }
+	if slices.ContainsFunc(gaps, keepsNone) {
+		return NotKeptError(reasons)
+	}
+	return errors.New(reasons)
 }
 
 // checkInterval returns the time between two checks of a broker, in milliseconds.

@@ -141,7 +141,7 @@ func (f *Follower) advance(parts []part) *History {
 func (f *Follower) newGaps(parts []part) (gaps []Gap) {
 	for _, p := range parts {
 		var cause GapCause
-		if own := gapsOf([]part{p}, f.since(p.node)); len(own) > 0 {
+		if own := gapsOf([]part{p}, f.since(p.node), f.query.zone()); len(own) > 0 {
 			cause = own[0].Cause
 			// Where a history begins matters only before the first response.
 			if cause != f.gaps[p.node] && (cause != GapBegins || f.cursors[p.node] == 0) {

@@ -54,7 +54,7 @@ func missingPart(node int32, cause GapCause, why string) part {
 }
 
 // gapsOf returns what the parts lack of the time from since on.
-func gapsOf(parts []part, since int64) []Gap {
+func gapsOf(parts []part, since int64, zone *time.Location) []Gap {
 	gaps := []Gap{}
 	for _, p := range parts {
 		add := func(cause GapCause, reason string) {
@@ -68,7 +68,7 @@ func gapsOf(parts []part, since int64) []Gap {
 		case p.Truncated:
 			add(GapTruncated, "is too long, so its oldest events are left out; select a shorter time, a topic, a group or a user")
 		case p.Begins > since:
-			add(GapBegins, "begins on "+time.UnixMilli(p.Begins).Format("Jan 2 at 15:04"))
+			add(GapBegins, "begins on "+time.UnixMilli(p.Begins).In(zone).Format("Jan 2 at 15:04"))
 		}
 
 		if p.skew > maxSkew {

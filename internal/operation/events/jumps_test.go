@@ -3,6 +3,7 @@ package events
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"barnabas/internal/protocol/eventreq"
 )
@@ -27,7 +28,7 @@ func TestAJumpIsFoundInTheSumOfAllBrokers(t *testing.T) {
 		"Highest writes: clicks 2.1 MiB/s on Jan 31 01:05, most by loader.",
 		"Fullest disks: node 1 16% on Jan 31 01:06; node 2 16% on Jan 31 01:06.",
 	}
-	if got := h.Peaks.Describe(); !slices.Equal(got, want) {
+	if got := h.Peaks.Describe(time.Local); !slices.Equal(got, want) {
 		t.Errorf("peaks = %q, want %q", got, want)
 	}
 	if got := h.Figures[0].Missing; !slices.Equal(got, []int32{3}) {
@@ -38,7 +39,7 @@ func TestAJumpIsFoundInTheSumOfAllBrokers(t *testing.T) {
 func TestRepeatedJumpsAreOneLineWithTheHighestRate(t *testing.T) {
 	parts := responses(600)
 	writing(&parts[0], 0, 0, 0, 0, 4096, 0, 1024, 0)
-	expectTexts(t, Condense(assemble(parts, Query{Since: night}).Events),
+	expectTexts(t, Condense(assemble(parts, Query{Since: night}).Events, time.Local),
 		"writes to clicks rose from 0 B/s to 4.0 MiB/s (4,096 records/s) for 2 min, 300.0 MiB in all; "+
 			"the largest writer was loader (the total of 2 times, the last at 01:05:00)")
 }

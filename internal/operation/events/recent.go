@@ -98,7 +98,7 @@ func Summarize(events []Event) string {
 	}
 
 	// The parts of a loss or a loop are one line, which does not say how many there were.
-	for _, line := range joinRepeats(summed) {
+	for _, line := range joinRepeats(summed, time.Local) {
 		counts[summaryNoun(&line)]++
 	}
 
@@ -162,7 +162,7 @@ func Latest(events []Event) []Event {
 
 	var latest []Event
 	losses, others := 0, 0
-	for _, line := range slices.Backward(Condense(past)) {
+	for _, line := range slices.Backward(Condense(past, time.Local)) {
 		count := &others
 		if line.IsLoss() {
 			count = &losses
