@@ -26,6 +26,7 @@ type offsetChange struct {
 type resetPlan struct {
 	Changes []offsetChange `json:"changes"`
 	Impact  impactView     `json:"impact"`
+	Warning string         `json:"warning,omitempty"`
 }
 
 var errActiveMembers = &problem{http.StatusConflict, "The group has active members.", "Stop its consumers, then reset the offsets."}
@@ -140,10 +141,7 @@ func getResetPlan(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	committed := kadm.OffsetResponses{}
-	for id, at := range current {
-		committed.Add(kadm.OffsetResponse{Topic: id.topic, Partition: id.partition, At: at})
-	}
+	committed := asResponses(current)
 
 	set, err := r.resetScope(committed, to)
 	if err != nil {
@@ -158,16 +156,27 @@ func getResetPlan(r *request) (any, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	return r.viewReset(kind, name, current, planned), nil
+}
 
+func asResponses(offsets map[partitionID]int64) kadm.OffsetResponses {
+	responses := kadm.OffsetResponses{}
+	for id, at := range offsets {
+		responses.Add(kadm.OffsetResponse{Topic: id.topic, Partition: id.partition, At: at})
+	}
+	return responses
+}
+
+func (r *request) viewReset(kind, name string, current map[partitionID]int64, planned []groups.Change) resetPlan {
 	plan := resetPlan{Changes: []offsetChange{}}
 	var after kadm.Offsets
 	for _, o := range planned {
 		plan.Changes = append(plan.Changes, offsetChange{o.Topic, o.Partition, lookup(current, partitionID{o.Topic, o.Partition}), o.Offset})
 		after.AddOffset(o.Topic, o.Partition, o.Offset, -1)
 	}
-	before := groups.Progress{Group: name, Offsets: committed, IsShare: kind == shareGroup}
-	plan.Impact = r.viewImpact(kind, groups.ResetImpact(before, after, r.knownBounds(set.Topics()...)))
-	return plan, nil
+	before := groups.Progress{Group: name, Offsets: asResponses(current), IsShare: kind == shareGroup}
+	plan.Impact = r.viewImpact(kind, groups.ResetImpact(before, after, r.knownBounds(after.TopicsSet().Topics()...)))
+	return plan
 }
 
 type offsetReset struct {

@@ -44,6 +44,9 @@ export class View {
    */
   clusterRights = null;
 
+  /** The frame sets this too. Without Describe on the cluster, it means that the person is in a team. */
+  seesTeams = false;
+
   /**
    * @param {boolean} writes
    * @param {() => void} redraw

@@ -66,6 +66,7 @@ var pageQueries = map[string]string{
 	"deletion-plan": "kind=kafka&name=a",
 	"download":      "name=orders&format=jsonl&topicId=@T&spans=0.0.1",
 	"download-plan": "name=orders&format=jsonl",
+	"events":        "since=7d",
 	"export":        "name=orders",
 	"fields":        "name=orders",
 	"group":         "kind=kafka&name=a",
@@ -84,6 +85,7 @@ var pageQueries = map[string]string{
 	"topic-clients": "name=orders",
 	"topic-schemas": "name=orders",
 	"value":         "name=orders&partition=0&offset=0",
+	"way-back-plan": "name=a&time=1",
 }
 
 // reader is a command line or a page that changes nothing.

@@ -4,6 +4,7 @@ import { deniedOnCluster, withheld } from "../rights.js";
 import { table } from "../table.js";
 import { badge, bar, card, code, heading, link, loaded } from "../widgets.js";
 import { configs } from "./configs.js";
+import { withEventsTab } from "./events.js";
 
 /** @type {(view: View) => Content} */
 const logDirs = (view) => {
@@ -40,6 +41,8 @@ const logDirs = (view) => {
 /** @type {Page} */
 export const brokerPage = (view) => () => [
   heading(`Broker ${view.param("name")}`, link("Overview", "overview")),
-  card("Log directories", logDirs(view)),
-  configs(view, "broker", view.clusterRights),
+  withEventsTab(view, { node: view.param("name") }, () => [
+    card("Log directories", logDirs(view)),
+    configs(view, "broker", view.clusterRights),
+  ]),
 ];

@@ -7,6 +7,7 @@ import { holds } from "../facts.js";
 import { count } from "../format.js";
 import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
+import { href } from "../url.js";
 import {
   bar,
   button,
@@ -22,8 +23,10 @@ import {
   select,
   stats,
 } from "../widgets.js";
+import { withEventsTab } from "./events.js";
 import { stateBadge } from "./groups.js";
 import { impactDetails, withWayBack } from "./impact.js";
+import { previewForm } from "./reset-preview.js";
 
 const TARGETS = {
   "to-earliest": "Earliest",
@@ -43,33 +46,6 @@ const deniedRead = (rights, topic) =>
 /** @type {(members: unknown[]) => string} */
 export const deniedByMembers = (members) =>
   members.length > 0 ? "The group has active members. Stop its consumers first." : "";
-
-/** @type {(change: { current: number, offset: number }) => string} */
-const effect = ({ current, offset }) => {
-  if (current < 0) return "First offset";
-  return offset === current ? "None" : `${offset < current ? "Rereads" : "Skips"} ${count(Math.abs(offset - current))}`;
-};
-
-/** @type {(id: GroupID, plan: Endpoints["reset-plan"]) => import("../dialog.js").Form} */
-const previewForm = (id, { changes, impact }) => ({
-  title: "Preview of the reset",
-  action: "Reset offsets",
-  confirm: id.name,
-  body: () => [
-    h(
-      "div.entries",
-      {},
-      table(changes, [
-        { title: "Partition", style: "name", cell: (c) => `${c.topic}-${c.partition}` },
-        { title: "Current", style: "number titled", cell: (c) => count(c.current) },
-        { title: "New", style: "number titled", cell: (c) => count(c.offset) },
-        { title: "Effect", cell: effect },
-      ]),
-    ),
-    impactDetails(impact),
-  ],
-  submit: (field) => withWayBack(impact, post("reset-offsets", { ...id, changes, confirm: field("confirm") })),
-});
 
 /**
  * The form asks for the partitions, unless `only` names one.
@@ -270,8 +246,11 @@ export const groupPage = (view) => {
   return () => {
     const resource = view.use("group", id, { onData: (group) => lag.add(group.totalLag) });
     const offsets = resource.data?.offsets ?? [];
-    return [
-      heading(id.name, link("Groups", "groups"), view.writes && resource.data && actions(view, id, resource.data)),
+    // The link of an event has no kind, since the history does not tell a share group from the others.
+    if (!view.param("kind") && resource.error?.status === 404 && view.use("share-group", { name: id.name }).data)
+      location.replace(href("share-group", { name: id.name, tab: view.param("tab") }));
+
+    const details = () =>
       loaded(resource, ({ state, members, totalLag, assignmentStrategy, coordinator }) => [
         stats({
           State: stateBadge(state),
@@ -297,7 +276,10 @@ export const groupPage = (view) => {
             ? memberTable(members)
             : empty("No active members", "A consumer that starts with this group id resumes at the committed offsets."),
         ),
-      ]),
+      ]);
+    return [
+      heading(id.name, link("Groups", "groups"), view.writes && resource.data && actions(view, id, resource.data)),
+      id.kind === "kafka" ? withEventsTab(view, { group: id.name }, details) : details(),
     ];
   };
 };

@@ -18,6 +18,7 @@ import {
   muted,
   stats,
 } from "../widgets.js";
+import { lastDay } from "./events.js";
 import { problemList, verdict } from "./problems.js";
 
 const REASONS_SHOWN = 2;
@@ -153,6 +154,7 @@ export const overviewPage = (view) => {
       // The whole page is a verdict, and an old one would mislead.
       loaded(overview.error ? { ...overview, data: undefined } : overview, (cluster) => [
         verdict(cluster),
+        lastDay(view),
         stats({
           "Brokers up": `${cluster.brokers.filter((b) => b.state === "Up").length} of ${cluster.brokers.length}`,
           Topics: [

@@ -6,6 +6,7 @@ import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
 import { configs } from "./configs.js";
+import { withEventsTab } from "./events.js";
 import { deleteGroup, deleteOffsetsForm, deniedByMembers, lagReasons, resetForm } from "./group.js";
 import { stateBadge } from "./groups.js";
 import { setupNotice } from "./queue-create.js";
@@ -81,10 +82,7 @@ const letterCounts = ({ data, loading }) =>
 export const shareGroupPage = (view) => () => {
   const name = view.param("name");
   const resource = view.use("share-group", { name });
-  return [
-    heading(name, link("Share group", "groups"), view.writes && resource.data && actions(view, name, resource.data)),
-    setupNotice(view, name),
-    replayNotice(view, name, letterCounts(resource)),
+  const details = () =>
     loaded(resource, (g) => [
       stats({
         State: stateBadge(g.state),
@@ -127,6 +125,11 @@ export const shareGroupPage = (view) => () => {
             ]),
       ),
       !deniedOnConfigs(name, g) && configs(view, "group", g.rights),
-    ]),
+    ]);
+  return [
+    heading(name, link("Share group", "groups"), view.writes && resource.data && actions(view, name, resource.data)),
+    setupNotice(view, name),
+    replayNotice(view, name, letterCounts(resource)),
+    withEventsTab(view, { group: name }, details),
   ];
 };
