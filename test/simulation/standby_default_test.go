@@ -83,7 +83,8 @@ func TestADefaultLinkGoesBackToAnOldPointOnlyIfItsAgeIsAccepted(t *testing.T) {
 		x.replaceLink()
 		x.stallPointAndWrite()
 
-		x.succeeds(x.standby, "mirror failover --name own --dry-run", "the last complete cut (10m", "(2 records at present)")
+		x.fails(x.standby, "mirror failover --name own --dry-run", "the last complete cut (10m", "(2 records at present)", "--max-age 20m0s goes back")
+		x.succeeds(x.standby, "mirror failover --name own --dry-run --max-age 20m", "(2 records at present)")
 		x.fails(x.standby, "mirror failover --name own", "changed nothing", "`--max-age 20m0s` goes back to it", "--latest")
 		x.succeeds(x.standby, "get-offsets --topic own", "own:0:2")
 		x.succeeds(x.standby, "mirror failover --name own --max-age 20m", "went back to the cut of", "own-0: 2 offsets")
