@@ -59,8 +59,18 @@ func TestEventsExplainABadNight(t *testing.T) {
 	output := n.Succeeds("events --since " + began.Format("2006-01-02T15:04:05"))
 	t.Logf("barnabas events:\n%s\nstatus:\n%s\nposts:\n%s", output, n.Run("status"), posts)
 
-	fixture.Contains(t, n.Run("status"), "In the last 24 hours: ")
+	n.expectAnswers("the commands", n.Run("status")+output, old)
+	n.expectAnswers("the web UI", n.browse(), old)
+	if lines := strings.Count(output, "\n"); lines > 27 {
+		t.Errorf("the night takes %d lines, want about 20 and the peaks", lines)
+	}
+	posts.expectEachOnce(t, "disk-full", "group-lost-records", "broker-down")
+}
+
+// expectAnswers asks the questions of the morning after. old are the offsets that the moved group had.
+func (n *night) expectAnswers(source, output string, old []any) {
 	for question, pattern := range map[string]string{
+		"whether anything happened":                `In the last 24 hours: .*loss.*node failure`,
 		"who changed the retention, and from what": `bob set retention.ms of clicks from 3d to 20s`,
 		"who moved the group":                      `(?s)bob moved group billing back by .*carol moved group billing forward`,
 		"from which offsets":                       fmt.Sprintf(`clicks-0 from %d to 0, clicks-1 from %d to 0, clicks-2 from %d to 0`, old...),
@@ -72,13 +82,18 @@ func TestEventsExplainABadNight(t *testing.T) {
 		"did a group loop, and why":                `group search rebalanced \d+ times.*indexer.*max.poll.interval.ms`,
 	} {
 		if !regexp.MustCompile(pattern).MatchString(output) {
-			t.Errorf("the events do not say %s: want a match of %s", question, pattern)
+			n.t.Errorf("nothing in %s says %s: want a match of %s", source, question, pattern)
 		}
 	}
-	if lines := strings.Count(output, "\n"); lines > 27 {
-		t.Errorf("the night takes %d lines, want about 20 and the peaks", lines)
-	}
-	posts.expectEachOnce(t, "disk-full", "group-lost-records", "broker-down")
+}
+
+// browse returns what the admin reads in a node's web UI.
+func (n *night) browse() string {
+	script := real.Playwright(n.t, "../ui/browser/night.js")
+	script.Env = append(script.Env, "UI=https://"+n.Address(1, fixture.UIPort)+"/", "PASSWORD="+n.Password)
+	pages := real.Run(n.t, patience, script)
+	n.t.Logf("the web UI:\n%s", pages)
+	return pages
 }
 
 // write sends records of 1 KiB at a rate per second, until the test ends or stop is called.
