@@ -32,6 +32,9 @@ const subjectLink = ({ resource: { kind, name } }) => {
   return page && name && link(page === "broker" ? `Broker ${name}` : name, page, { name });
 };
 
+/** @type {(a: { name: string }, b: { name: string }) => number} */
+const byName = (a, b) => a.name.localeCompare(b.name, "en", { numeric: true });
+
 /** @param {EventRow} event */
 const allValues = ({ time: key, values = [] }) =>
   values.length > VALUES_IN_SENTENCE &&
@@ -39,7 +42,7 @@ const allValues = ({ time: key, values = [] }) =>
     "details",
     { key },
     h("summary", {}, `All ${count(values.length)} values`),
-    pairs(values.map((v) => [v.name, v.old ? `from ${v.old} to ${v.new}` : v.new])),
+    pairs(values.toSorted(byName).map((v) => [v.name, v.old ? `from ${v.old} to ${v.new}` : v.new])),
   );
 
 /** @type {(view: View, reset: EventRow) => void} */

@@ -61,10 +61,13 @@ const committed = () =>
   [...command("consumer-groups describe shop.billing").matchAll(/shop\.orders +\d+ +(\d+)/g)].map((m) => m[1]).join("");
 
 /**
- * The length in the line of a problem that lasts grows between two looks.
+ * The line of a change is the same at each look, unlike that of a problem.
  * @param {unknown} line
  */
-const hasEnded = (line) => !String(line).includes("so far");
+const isChange = (line) => /^(someone|reader) /.test(String(line));
+
+/** @param {string} clock as in 07:30 */
+const minuteOfDay = (clock) => 60 * Number(clock.slice(0, 2)) + Number(clock.slice(3, 5));
 
 await step("the overview counts the last 24 hours, and leads to the lines of barnabas events", async () => {
   await signIn("admin");
@@ -76,7 +79,8 @@ await step("the overview counts the last 24 hours, and leads to the lines of bar
 
   const shown = await page.locator(".sentence").evaluateAll((cells) => cells.map((c) => c.firstChild?.textContent));
   const printed = [...command("events").matchAll(/^\w{3} [ \d]\d [\d:]{8} {2}(.*)/gm)].map((m) => m[1]);
-  assert.deepEqual(shown.slice(1).filter(hasEnded), printed.toReversed().filter(hasEnded));
+  assert.ok(printed.some(isChange));
+  assert.deepEqual(shown.filter(isChange), printed.toReversed().filter(isChange));
   await checkLayout("events", { wholeRows: true });
 });
 
@@ -131,13 +135,12 @@ await step("the filters are in the URL", async () => {
 await step("times are the browser's, in the filters and within sentences", async () => {
   await open("events?topic=shop.orders");
   const at = await row(RETENTION).locator("time").innerText();
-  const [, hour] = /on \w+ \d+ (\d\d):\d\d/.exec(await page.locator("li", { hasText: "writes" }).innerText()) ?? [];
-  const hours = (await page.locator("time").allInnerTexts()).map((time) => time.slice(11, 13));
-  assert.ok(hours.includes(hour ?? ""), `the peak is at ${hour} o'clock, and the events at ${hours}`);
+  const [peak] = /\d\d:\d\d/.exec(await page.locator("li", { hasText: "writes" }).innerText()) ?? [""];
+  const apart = Math.abs(minuteOfDay(at.slice(11)) - minuteOfDay(peak));
+  assert.ok(Math.min(apart, 24 * 60 - apart) < 30, `the peak is at ${peak}, and the change beside it at ${at}`);
 
-  await open(`events?until=${at}&since=2h`);
-  await see(".events tr", "the history begins");
-  await seeNo(RETENTION);
+  await open("events?since=2h&until=30m");
+  await see(".empty", "No events");
   await open(`events?since=${at}`);
   await see(".events tr", RETENTION);
 });
@@ -193,7 +196,7 @@ await step("a reset shows all its offsets, and is undone through the preview", a
   await open("group?name=shop.billing");
   await useByKeyboard(tab("Events"));
   await useByKeyboard(row(RESET).locator("summary"));
-  await see("details[open]", "shop.orders-7", "from 3 to 1");
+  await see("details[open]", /orders-0.*orders-1.*orders-7/, "from 3 to 1");
   await checkLayout("events-values");
   await useByKeyboard(row(RESET).getByRole("button", { name: "Undo" }));
   await see("dialog tr", "shop.orders-7", "Skips 2");
