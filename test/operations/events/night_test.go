@@ -60,7 +60,7 @@ func TestEventsExplainABadNight(t *testing.T) {
 	t.Logf("barnabas events:\n%s\nstatus:\n%s\nposts:\n%s", output, n.Run("status"), posts)
 
 	n.expectAnswers("the commands", n.Run("status")+output, old)
-	n.expectAnswers("the web UI", n.browse(), old)
+	n.expectAnswers("the web UI", n.browse(began), old)
 	if lines := strings.Count(output, "\n"); lines > 27 {
 		t.Errorf("the night takes %d lines, want about 20 and the peaks", lines)
 	}
@@ -88,9 +88,9 @@ func (n *night) expectAnswers(source, output string, old []any) {
 }
 
 // browse returns what the admin reads in a node's web UI.
-func (n *night) browse() string {
+func (n *night) browse(since time.Time) string {
 	script := real.Playwright(n.t, "../ui/browser/night.js")
-	script.Env = append(script.Env, "UI=https://"+n.Address(1, fixture.UIPort)+"/", "PASSWORD="+n.Password)
+	script.Env = append(script.Env, "UI=https://"+n.Address(1, fixture.UIPort)+"/", "PASSWORD="+n.Password, "SINCE="+since.Format(time.RFC3339))
 	pages := real.Run(n.t, patience, script)
 	n.t.Logf("the web UI:\n%s", pages)
 	return pages

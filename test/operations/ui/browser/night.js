@@ -10,6 +10,11 @@ await step("the overview leads to the night's events", async () => {
   await checkLayout("night-overview");
 
   await follow("See the events");
+  await see(".events tr", "the history begins");
+  // The test's night takes minutes, and the figures of a whole day would average its flood away.
+  await field("Since").fill(setting("SINCE"));
+  await press("Show");
+  await page.locator(".events tr", { hasText: "the history begins" }).waitFor({ state: "detached" });
   await see("section.card", "Peaks");
   for (const row of (await page.locator(".events tbody tr").all()).toReversed()) {
     console.log(`${await row.locator("time").innerText()}  ${await row.locator(".sentence").innerText()}`);
