@@ -18,9 +18,10 @@ import (
 var _ = register(API{
 	Key: 91, Name: "AlterShareGroupOffsets", Min: 0, Max: 0, MaxFrame: 1 << 20, Expansion: 32,
 	Versions: []string{"sets the start offsets of an empty share group (KIP-932)"},
-	Access:   needs(acl.Read, acl.Group).and(acl.Read, acl.Topic),
-	Audit:    audited(auditAlterShareGroupOffsets),
-	Handle:   handleAlterShareGroupOffsets,
+	Access: needs(acl.Read, acl.Group).and(acl.Read, acl.Topic).
+		and(acl.AlterConfigs, acl.Group).and(acl.AlterConfigs, acl.Topic).note("both in place of Read, for the first offsets of a queue"),
+	Audit:  audited(auditAlterShareGroupOffsets),
+	Handle: handleAlterShareGroupOffsets,
 })
 
 func handleAlterShareGroupOffsets(b *Broker, q *Request) {
@@ -28,16 +29,23 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	if code := b.checkShareGroup(q, acl.Read, in.GroupID); code != wire.None {
+
+	// A team's deployer sets up queues, but may read no record. It must not move a group that has begun.
+	op, alter := acl.Read, (*groups.Machine).AlterShareOffsets
+	if wire.HasTag(&in.UnknownTags, wire.FirstStartTag) && !b.allowsOnQueue(q, acl.Read, in) && b.allowsOnQueue(q, acl.AlterConfigs, in) {
+		op, alter = acl.AlterConfigs, (*groups.Machine).StartShareOffsets
+	}
+
+	if code := b.checkShareGroup(q, op, in.GroupID); code != wire.None {
 		q.Reply(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(code)})
 		return
 	}
 	b.background(q, func(ctx context.Context) {
-		r, changes := b.checkShareOffsets(q, in)
+		r, changes := b.checkShareOffsets(q, op, in)
 		b.Shares.CountDeleted(ctx, in.GroupID, changes)
 
 		w, err := b.Shares.Administer(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
-			m.AlterShareOffsets(in.GroupID, changes, c, now, out)
+			alter(m, in.GroupID, changes, c, now, out)
 		})
 		if err != nil {
 			q.Reply(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(err.Code), ErrorMessage: text(err.Message)})
@@ -60,13 +68,21 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 	})
 }
 
+// allowsOnQueue reports whether the sender may perform op on the request's group and on all of its topics.
+func (b *Broker) allowsOnQueue(q *Request, op acl.Operation, in *kmsg.AlterShareGroupOffsetsRequest) bool {
+	isDenied := func(t kmsg.AlterShareGroupOffsetsRequestTopic) bool {
+		return !b.allowsQuietly(q, op, acl.Topic, t.Topic)
+	}
+	return b.allowsQuietly(q, op, acl.Group, in.GroupID) && !slices.ContainsFunc(in.Topics, isDenied)
+}
+
 // checkShareOffsets returns the response with the rejected partitions, and the changes
 // for the others.
-func (b *Broker) checkShareOffsets(q *Request, in *kmsg.AlterShareGroupOffsetsRequest) (*kmsg.AlterShareGroupOffsetsResponse, []groups.ShareChange) {
+func (b *Broker) checkShareOffsets(q *Request, op acl.Operation, in *kmsg.AlterShareGroupOffsetsRequest) (*kmsg.AlterShareGroupOffsetsResponse, []groups.ShareChange) {
 	r, changes := kmsg.NewPtrAlterShareGroupOffsetsResponse(), map[wire.TopicPartition]groups.ShareChange{}
 	for _, t := range in.Topics {
 		out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
-		allowed, topic := b.allows(q, acl.Read, acl.Topic, t.Topic), b.Metadata.Topic(t.Topic)
+		allowed, topic := b.allows(q, op, acl.Topic, t.Topic), b.Metadata.Topic(t.Topic)
 		for _, p := range t.Partitions {
 			code := wire.None
 			switch {

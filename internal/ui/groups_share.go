@@ -62,7 +62,7 @@ func (r *request) replayDenial(g groups.ShareReport) string {
 func (r *request) existingShareGroup(name string) (groups.ShareReport, error) {
 	g, err := groups.DescribeShare(r.ctx, r.kafka, name)
 	if errors.Is(err, kerr.GroupIDNotFound) {
-		err = &problem{http.StatusNotFound, "The share group does not exist.", "The Groups page lists those that do."}
+		err = &problem{http.StatusNotFound, "The share group does not exist.", "The Groups page lists those that do. A queue without start offsets appears when its first worker joins."}
 	}
 	return g, err
 }

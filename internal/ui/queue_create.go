@@ -19,6 +19,7 @@ type queueForm struct {
 	target
 	Topic, Partitions, DeadLetterTopic string
 	Delay, Lock, Backoff, Attempts     string
+	Configs                            string // of a new topic, as lines of name=value
 	Previewed                          string // the changesOf its plan
 }
 
@@ -34,6 +35,8 @@ func (f queueForm) parse() (queues.Request, error) {
 		return q, invalid("Name the queue and its topic.")
 	}
 
+	var badConfigs error
+	q.Configs, badConfigs = parseTopicConfigs(f.Configs)
 	partitions, badPartitions := optionalCount("Partitions", f.Partitions)
 	if partitions != nil {
 		q.Partitions = int32(*partitions)
@@ -44,7 +47,24 @@ func (f queueForm) parse() (queues.Request, error) {
 	q.Delay, badDelay = optionalDuration("Delay", f.Delay)
 	q.Lock, badLock = optionalDuration("Lock duration", f.Lock)
 	q.Backoff, badBackoff = optionalDuration("Backoff", f.Backoff)
-	return q, cmp.Or(badPartitions, badAttempts, badDelay, badLock, badBackoff)
+	return q, cmp.Or(badPartitions, badAttempts, badDelay, badLock, badBackoff, badConfigs)
+}
+
+func parseTopicConfigs(lines string) (values map[string]string, err error) {
+	values = map[string]string{}
+	for line := range strings.Lines(lines) {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		key, text, hasValue := strings.Cut(line, "=")
+		if key = strings.TrimSpace(key); key == "" || !hasValue {
+			return nil, invalid("Configs: expected name=value, got %q.", line)
+		}
+		if values[key], err = convertUnit("topic", key, text); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
 }
 
 func optionalCount(field, text string) (*int64, error) {
@@ -114,7 +134,7 @@ func getQueuePlan(r *request) (any, error) {
 	field := r.query.Get
 	setup, err := r.planQueue(queueForm{
 		Name: field("name"), Topic: field("topic"), Partitions: field("partitions"), DeadLetterTopic: field("deadLetterTopic"),
-		Delay: field("delay"), Lock: field("lock"), Backoff: field("backoff"), Attempts: field("attempts"),
+		Delay: field("delay"), Lock: field("lock"), Backoff: field("backoff"), Attempts: field("attempts"), Configs: field("configs"),
 	})
 	if err != nil {
 		return nil, err
@@ -123,7 +143,7 @@ func getQueuePlan(r *request) (any, error) {
 	return map[string]any{
 		"queue": r.queueOf(setup), "groupExists": setup.GroupExists, "set": setup.Set, "remove": array(setup.Remove),
 		"createsTopic": setup.CreatesTopic, "createsLetters": setup.CreatesLetters, "enablesLetters": setup.EnablesLetters,
-		"previewed": changesOf(setup),
+		"topicConfigs": setup.TopicConfigs, "previewed": changesOf(setup),
 	}, nil
 }
 

@@ -69,7 +69,7 @@ func (r *request) rightsOfTopics(names []string) map[string]rights {
 }
 
 const (
-	queueRights  = "Read and AlterConfigs on the group, and Create and DescribeConfigs on the topic of the jobs and on the dead-letter topic"
+	queueRights  = "AlterConfigs on the group, and Create and DescribeConfigs on the topic of the jobs and on the dead-letter topic"
 	replayRights = "Describe and DescribeConfigs on the group, Read on the dead-letter topic and on the group GROUP.replay, and Write on the topic of the jobs"
 )
 

@@ -264,6 +264,16 @@ func (m *Machine) AlterShareOffsets(id string, changes []ShareChange, from coord
 	m.administer(id, createIfMissing, from, now, out, m.planOffsets(changes))
 }
 
+// StartShareOffsets is AlterShareOffsets for a sender that may give a group its first offsets in a topic, but not move it.
+func (m *Machine) StartShareOffsets(id string, changes []ShareChange, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	g := m.shares[id]
+	if g != nil && slices.ContainsFunc(changes, func(c ShareChange) bool { return g.topics.initialized.of(c.ID) != nil }) {
+		out.ReplyNow(from, ShareRejection{wire.GroupAuthorizationFailed, "The group has offsets in the topic, and changing them needs Read."})
+		return
+	}
+	m.AlterShareOffsets(id, changes, from, now, out)
+}
+
 // ForceShareOffsets is AlterShareOffsets for an existing group, whose members it removes. Both happen in one
 // step, or a member that still runs could join in between. Such a member joins again once the work is done.
 func (m *Machine) ForceShareOffsets(id string, changes []ShareChange, from coordinator.Caller, now time.Time, out *coordinator.Effects) {

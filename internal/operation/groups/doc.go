@@ -9,7 +9,7 @@
 // # Invariants
 //
 //  1. An offset that could not be looked up is an error or [Unknown], and so is every sum of it.
-//  2. Only [Commit], [CommitShare], [Delete], [DeleteOffsets] and [DeleteShareOffsets] change the cluster.
+//  2. Only [Commit], [CommitShare], [StartShare], [Delete], [DeleteOffsets] and [DeleteShareOffsets] change the cluster.
 //
 // The package has no state. An operation's goroutines end before it returns.
 package groups

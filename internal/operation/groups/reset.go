@@ -12,10 +12,12 @@ import (
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Target says where a reset puts the offsets.
@@ -213,6 +215,31 @@ func CommitShare(ctx context.Context, k *kgo.Client, group string, offsets kadm.
 		return err
 	}
 	return commitError(offsets, func(o kadm.Offset) error { return results[o.Topic][o.Partition] })
+}
+
+// StartShare is CommitShare for the setup of a queue, which a team's deployer makes without Read.
+func StartShare(ctx context.Context, k *kgo.Client, group string, offsets kadm.Offsets) error {
+	request := kmsg.AlterShareGroupOffsetsRequest{GroupID: group}
+	request.UnknownTags.Set(wire.FirstStartTag, nil)
+	for name, partitions := range offsets {
+		topic := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: name}
+		for _, o := range partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: o.Partition, StartOffset: o.At})
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+
+	response, err := request.RequestWith(ctx, k)
+	if err != nil {
+		return err
+	}
+	err = operation.ResponseError(response.ErrorCode, response.ErrorMessage)
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, operation.ResponseError(p.ErrorCode, p.ErrorMessage))
+		}
+	}
+	return err
 }
 
 // commitError returns the first failure among the results of a commit, with the partitions that have moved.

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/prose"
 
@@ -41,14 +42,15 @@ func (s *Setup) planDelay(ctx context.Context, k *kgo.Client) (err error) {
 
 	topic := s.topic
 	if s.CreatesTopic {
-		if topic, err = previewTopic(ctx, k, s.request.Topic); err != nil {
+		if topic, err = previewTopic(ctx, k, s.topicSpec()); err != nil {
 			return err
 		}
 
 		// A job that has become due is then kept for as long as one of a queue without a delay.
-		if !groups.RetentionOutlasts(topic, s.delay()) {
-			s.RetentionMillis = s.delay().Milliseconds() + topic.Int(retentionMsKey)
-			topic[retentionMsKey] = configs.Value{Text: strconv.FormatInt(s.RetentionMillis, 10)}
+		if _, isChosen := s.TopicConfigs[retentionMsKey]; !isChosen && !groups.RetentionOutlasts(topic, s.delay()) {
+			s.ExtendsRetention = true
+			s.TopicConfigs[retentionMsKey] = strconv.FormatInt(s.delay().Milliseconds()+topic.Int(retentionMsKey), 10)
+			topic[retentionMsKey] = configs.Value{Text: s.TopicConfigs[retentionMsKey]}
 			s.planned = topic
 		}
 	}
@@ -68,14 +70,14 @@ func (s *Setup) planDelay(ctx context.Context, k *kgo.Client) (err error) {
 }
 
 // previewTopic returns the configs that a new topic would get, or none if the client may not see them.
-func previewTopic(ctx context.Context, k *kgo.Client, name string) (configs.Values, error) {
-	responses, err := kadm.NewClient(k).ValidateCreateTopics(ctx, 1, -1, nil, name)
+func previewTopic(ctx context.Context, k *kgo.Client, spec topics.Spec) (configs.Values, error) {
+	responses, err := kadm.NewClient(k).ValidateCreateTopics(ctx, 1, -1, spec.Configs, spec.Name)
 	if err != nil {
-		return nil, failed(err, "Cannot create topic %s", name)
+		return nil, failed(err, "Cannot create topic %s", spec.Name)
 	}
 
 	values := configs.Values{} // a rejection recurs when the setup validates the topic
-	for key, c := range responses[name].Configs {
+	for key, c := range responses[spec.Name].Configs {
 		values[key] = configs.Value{Text: c.MaybeValue()}
 	}
 	return values, nil

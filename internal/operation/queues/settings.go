@@ -32,7 +32,8 @@ const DefaultBackoff = 10 * time.Second
 // Request is a queue as its operator wants it. A nil or empty setting keeps its present value.
 type Request struct {
 	Group, Topic    string
-	Partitions      int32 // of a new topic, or topics.Default
+	Partitions      int32             // of a new topic, or topics.Default
+	Configs         map[string]string // of a new topic
 	DeadLetterTopic string
 	Lock, Backoff   *time.Duration
 	Delay           *time.Duration // 0 removes it
@@ -156,7 +157,7 @@ func (s *Setup) Queue() Queue {
 	if topic == nil {
 		topic = s.planned
 	}
-	if topic != nil {
+	if len(topic) > 0 {
 		millis, bytes := retention(topic)
 		q.RetentionMillis = &millis
 		q.RetentionBytes = &bytes

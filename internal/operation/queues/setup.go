@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,14 +40,16 @@ type Setup struct {
 	Remove         []string          // likewise
 	Reconfigures   bool              // Set or Remove changes a queue that was set up before
 	GroupExists    *bool             // nil if the coordinator has not said
-	// RetentionMillis is the retention of a new topic whose default would not outlast the delay, or 0.
-	RetentionMillis int64
+	// TopicConfigs are those of a new topic: the request's, and those that the delay needs.
+	TopicConfigs map[string]string
+	// ExtendsRetention means that they have a retention.ms because the default would not outlast the delay.
+	ExtendsRetention bool
 
 	request        Request
 	group          configs.Values // with Set and Remove
 	reads          []string       // the topics in which the group has offsets, if the client may see them
 	topic, letters configs.Values // nil for a missing topic
-	planned        configs.Values // of a new topic that gets RetentionMillis
+	planned        configs.Values // of a new topic with a retention of its own
 	warnings       []string
 }
 
@@ -64,7 +68,7 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 		return nil, failed(err, "Cannot read the configs of group %s", r.Group)
 	}
 
-	s := &Setup{request: r, group: current}
+	s := &Setup{request: r, group: current, TopicConfigs: map[string]string{}}
 	isNew, err := s.isNewGroup(ctx, k)
 	if err != nil {
 		return nil, err
@@ -89,10 +93,12 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 		return nil, err
 	}
 	s.CreatesTopic = s.topic == nil
-	if !s.CreatesTopic && r.Partitions != topics.Default {
-		if t, err := describeTopic(ctx, k, r.Topic); err != nil || len(t.Partitions) != int(r.Partitions) {
-			s.warnings = append(s.warnings, fmt.Sprintf(`topic %s exists and keeps its partitions; "barnabas topics alter" adds some.`, r.Topic))
+	if s.CreatesTopic {
+		if err := s.planTopic(ctx, k); err != nil {
+			return nil, err
 		}
+	} else {
+		s.warnOfKeptTopic(ctx, k)
 	}
 
 	if err := s.planDelay(ctx, k); err != nil {
@@ -114,7 +120,36 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 	}
 
 	const validateOnly = true
-	return s, cmp.Or(s.configureGroup(ctx, k, validateOnly), s.createTopic(ctx, k, validateOnly), s.prepareLetters(ctx, k, validateOnly))
+	return s, cmp.Or(s.configureGroup(ctx, k, validateOnly), s.validateNewTopics(ctx, k), s.enableLetters(ctx, k, validateOnly))
+}
+
+// planTopic chooses the configs of a new topic.
+func (s *Setup) planTopic(ctx context.Context, k *kgo.Client) (err error) {
+	if s.delay() > 0 { // or a producer whose clock is behind would shorten it
+		s.TopicConfigs[timestampTypeKey] = logAppendTime
+	}
+	maps.Copy(s.TopicConfigs, s.request.Configs)
+	s.warnings = append(s.warnings, topics.SuspectUnits(s.request.Configs)...)
+
+	if len(s.request.Configs) > 0 {
+		s.planned, err = previewTopic(ctx, k, s.topicSpec())
+	}
+	return err
+}
+
+// warnOfKeptTopic names what the request wants of a topic that exists, and does not get.
+func (s *Setup) warnOfKeptTopic(ctx context.Context, k *kgo.Client) {
+	r := s.request
+	if r.Partitions != topics.Default {
+		if t, err := describeTopic(ctx, k, r.Topic); err != nil || len(t.Partitions) != int(r.Partitions) {
+			s.warnings = append(s.warnings, fmt.Sprintf(`topic %s exists and keeps its partitions; "barnabas topics alter" adds some.`, r.Topic))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.Configs)) {
+		if s.topic.Text(key) != r.Configs[key] {
+			s.warnings = append(s.warnings, fmt.Sprintf(`topic %s exists and keeps its %s; "barnabas configs set" changes that.`, r.Topic, key))
+		}
+	}
 }
 
 // isNewGroup reports whether the share group is known not to exist. It may exist if the client may
@@ -179,11 +214,11 @@ func readTopic(ctx context.Context, k *kgo.Client, name string) (configs.Values,
 // Apply makes the changes. After a failure, which may be an [operation.PartialError], a new setup makes the rest.
 func (s *Setup) Apply(ctx context.Context, k *kgo.Client) error {
 	const validateOnly = false
-	if err := s.createTopic(ctx, k, validateOnly); err != nil {
-		return err
-	}
 	var done []string
 	if s.CreatesTopic {
+		if err := create(ctx, k, validateOnly, s.topicSpec()); err != nil {
+			return err
+		}
 		done = append(done, "Topic "+s.request.Topic+" was created.")
 	}
 	incomplete := func(err error) error {
@@ -202,7 +237,12 @@ func (s *Setup) Apply(ctx context.Context, k *kgo.Client) error {
 	}
 
 	// The dead-letter topic comes first, or a running group's letters would wait for it.
-	if err := s.prepareLetters(ctx, k, validateOnly); err != nil {
+	if s.CreatesLetters {
+		err = create(ctx, k, validateOnly, s.lettersSpec())
+	} else {
+		err = s.enableLetters(ctx, k, validateOnly)
+	}
+	if err != nil {
 		return incomplete(err)
 	}
 	if s.CreatesLetters || s.EnablesLetters {
@@ -219,48 +259,57 @@ func (s *Setup) Apply(ctx context.Context, k *kgo.Client) error {
 	return nil
 }
 
-func (s *Setup) createTopic(ctx context.Context, k *kgo.Client, validateOnly bool) error {
-	if !s.CreatesTopic {
-		return nil
+func (s *Setup) topicSpec() topics.Spec {
+	spec := topics.Spec{Name: s.request.Topic, Partitions: s.request.Partitions, Replicas: topics.Default, Configs: map[string]*string{}}
+	for key, value := range s.TopicConfigs {
+		spec.Configs[key] = &value
 	}
-
-	spec := topics.Spec{Name: s.request.Topic, Partitions: s.request.Partitions, Replicas: topics.Default}
-	if s.delay() > 0 { // or a producer whose clock is behind would shorten it
-		spec.Configs = map[string]*string{timestampTypeKey: new(logAppendTime)}
-		if s.RetentionMillis > 0 {
-			spec.Configs[retentionMsKey] = new(strconv.FormatInt(s.RetentionMillis, 10))
-		}
-	}
-	return create(ctx, k, spec, validateOnly)
+	return spec
 }
 
-func (s *Setup) prepareLetters(ctx context.Context, k *kgo.Client, validateOnly bool) error {
-	name := s.deadLetterTopic()
-	if s.EnablesLetters {
-		change := configs.Change{Set: map[string]string{config.DeadLetterTopicKey: "true"}}
-		return failed(configs.Alter(ctx, k, topicResource(name), change, validateOnly), "Cannot configure topic %s", name)
-	}
-	if !s.CreatesLetters {
-		return nil
-	}
-
+func (s *Setup) lettersSpec() topics.Spec {
 	size := min(s.topic.Int(sizeKey)+headerRoom, math.MaxInt32)
-	spec := topics.Spec{Name: name, Partitions: 1, Replicas: topics.Default, Configs: map[string]*string{
+	return topics.Spec{Name: s.deadLetterTopic(), Partitions: 1, Replicas: topics.Default, Configs: map[string]*string{
 		config.DeadLetterTopicKey: new("true"),
 		"cleanup.policy":          new("delete"),
 		"retention.ms":            new("-1"),
 		"retention.bytes":         new("-1"),
 		sizeKey:                   new(strconv.FormatInt(size, 10)),
 	}}
-	return create(ctx, k, spec, validateOnly)
 }
 
-func create(ctx context.Context, k *kgo.Client, spec topics.Spec, validateOnly bool) error {
-	err := topics.Create(ctx, k, spec, validateOnly)
-	if errors.Is(err, kerr.TopicAlreadyExists) { // as when several workers run the setup as they start
+// validateNewTopics asks about both at once, since a team may have room for either, but not for both.
+func (s *Setup) validateNewTopics(ctx context.Context, k *kgo.Client) error {
+	var specs []topics.Spec
+	if s.CreatesTopic {
+		specs = append(specs, s.topicSpec())
+	}
+	if s.CreatesLetters {
+		specs = append(specs, s.lettersSpec())
+	}
+	if len(specs) == 0 {
 		return nil
 	}
-	return failed(err, "Cannot create topic %s", spec.Name)
+	const validateOnly = true
+	return create(ctx, k, validateOnly, specs...)
+}
+
+func (s *Setup) enableLetters(ctx context.Context, k *kgo.Client, validateOnly bool) error {
+	if !s.EnablesLetters {
+		return nil
+	}
+	name, change := s.deadLetterTopic(), configs.Change{Set: map[string]string{config.DeadLetterTopicKey: "true"}}
+	return failed(configs.Alter(ctx, k, topicResource(name), change, validateOnly), "Cannot configure topic %s", name)
+}
+
+func create(ctx context.Context, k *kgo.Client, validateOnly bool, specs ...topics.Spec) error {
+	for i, err := range topics.CreateTogether(ctx, k, specs, validateOnly) {
+		// A topic exists already if several workers run the setup as they start.
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+			return failed(err, "Cannot create topic %s", specs[i].Name)
+		}
+	}
+	return nil
 }
 
 func (s *Setup) configureGroup(ctx context.Context, k *kgo.Client, validateOnly bool) error {
@@ -306,5 +355,5 @@ func (s *Setup) start(ctx context.Context, k *kgo.Client) error {
 	if len(g.Members) > 0 || len(offsets[s.request.Topic]) == 0 {
 		return nil
 	}
-	return groups.CommitShare(ctx, k, s.request.Group, offsets)
+	return groups.StartShare(ctx, k, s.request.Group, offsets)
 }

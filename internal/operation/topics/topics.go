@@ -28,6 +28,31 @@ type Spec struct {
 
 // Create creates a topic. With validateOnly the controller only checks the request.
 func Create(ctx context.Context, k kmsg.Requestor, spec Spec, validateOnly bool) error {
+	return CreateTogether(ctx, k, []Spec{spec}, validateOnly)[0]
+}
+
+// CreateTogether is Create for several topics, with an error for each. Only one request can show that
+// they exceed a team's total together.
+func CreateTogether(ctx context.Context, k kmsg.Requestor, specs []Spec, validateOnly bool) []error {
+	request := kmsg.CreateTopicsRequest{TimeoutMillis: controllerTimeoutMillis, ValidateOnly: validateOnly}
+	for _, spec := range specs {
+		request.Topics = append(request.Topics, spec.inRequest())
+	}
+	response, err := request.RequestWith(ctx, k)
+	if err != nil {
+		return slices.Repeat([]error{err}, len(specs))
+	}
+
+	errs := slices.Repeat([]error{errOmitted}, len(specs))
+	for _, t := range response.Topics {
+		if i := slices.IndexFunc(specs, func(spec Spec) bool { return spec.Name == t.Topic }); i >= 0 {
+			errs[i] = operation.ResponseError(t.ErrorCode, t.ErrorMessage)
+		}
+	}
+	return errs
+}
+
+func (spec Spec) inRequest() kmsg.CreateTopicsRequestTopic {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: spec.Name, NumPartitions: spec.Partitions, ReplicationFactor: spec.Replicas}
 	for i, brokers := range spec.Assignment {
 		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: brokers}
@@ -36,19 +61,7 @@ func Create(ctx context.Context, k kmsg.Requestor, spec Spec, validateOnly bool)
 	for _, name := range slices.Sorted(maps.Keys(spec.Configs)) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: spec.Configs[name]})
 	}
-	request := kmsg.CreateTopicsRequest{
-		Topics:        []kmsg.CreateTopicsRequestTopic{topic},
-		TimeoutMillis: controllerTimeoutMillis,
-		ValidateOnly:  validateOnly,
-	}
-	response, err := request.RequestWith(ctx, k)
-	if err != nil {
-		return err
-	}
-	if len(response.Topics) == 0 {
-		return errOmitted
-	}
-	return operation.ResponseError(response.Topics[0].ErrorCode, response.Topics[0].ErrorMessage)
+	return topic
 }
 
 // Growth gives a topic more partitions.

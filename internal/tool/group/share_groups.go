@@ -39,6 +39,8 @@ func ShareGroupsCommand() *cli.Command {
 			{Name: "all-topics", Text: "Reset every partition in which the group has an offset."},
 			ours("attempts", "count", "The most deliveries of a job. The brokers' default is 5."),
 			ours("backoff", "duration", "The pause before a job's second attempt, which doubles with each further one. A new queue has "+queues.DefaultBackoff.String()+"."),
+			cli.Option{Name: "config", Aliases: []string{"c"}, Arg: "name=value", Property: true,
+				Text: "A config of the topic, if it is missing, such as retention.bytes=1GiB. It can be repeated."}.OutsideScript(),
 			ours("dead-letter-topic", "name", "The dead-letter topic, in place of dlq.GROUP."),
 			ours("delay", "duration", "How long each job waits before its first attempt. 0s removes the delay."),
 			ours("lock-duration", "duration", "The time that a worker has to finish a job or to renew its lock. The brokers' default is 30s."),
@@ -63,7 +65,7 @@ func shareGroupsActions() []cli.Action {
 		Word: "create", Summary: "Set up a work queue, with retries and a dead-letter topic.", Effect: cli.Adds,
 		Details:  "It creates the topic if that is missing. The group starts at the oldest record. A repeat changes only what its options name, and then needs a named cluster.",
 		Operands: "GROUP --topic NAME", Operand: "group",
-		Options:  []string{"topic", "partitions", "attempts", "backoff", "delay", "lock-duration", "dead-letter-topic", "dry-run"},
+		Options:  []string{"topic", "partitions", "config", "attempts", "backoff", "delay", "lock-duration", "dead-letter-topic", "dry-run"},
 		Texts:    map[string]string{"topic": "The topic that holds the jobs."},
 		Examples: []string{"barnabas share-groups create workers --topic jobs -p 3", "barnabas share-groups create workers --topic jobs --attempts 8 --backoff 5s --profile prod"},
 	}, {

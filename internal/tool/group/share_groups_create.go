@@ -10,10 +10,11 @@ import (
 	"barnabas/internal/operation/timespec"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/configs"
 )
 
 // queueSettings are the options that only create takes.
-var queueSettings = []string{"attempts", "backoff", "dead-letter-topic", "delay", "lock-duration", "partitions"}
+var queueSettings = []string{"attempts", "backoff", "config", "dead-letter-topic", "delay", "lock-duration", "partitions"}
 
 func parseQueue(a *cli.Args) (queues.Request, error) {
 	r := queues.Request{Group: a.Text("group"), Topic: a.Text("topic"), DeadLetterTopic: a.Text("dead-letter-topic"), Partitions: topics.Default}
@@ -54,6 +55,13 @@ func optionalDuration(a *cli.Args, option string) (*time.Duration, error) {
 func createQueue(c *cli.Call) error {
 	request, err := parseQueue(c.Args)
 	if err != nil {
+		return err
+	}
+	typed, err := configs.ParsePairs(c, "topics", c.Args.All("config"))
+	if err != nil {
+		return err
+	}
+	if request.Configs, err = configs.ConvertUnits(c, "topics", typed); err != nil {
 		return err
 	}
 
@@ -97,11 +105,13 @@ func printSetup(c *cli.Call, s *queues.Setup) error {
 		}
 	}
 	topic := "topic " + q.Topic
-	if q.DelayMillis > 0 {
-		topic += ", with message.timestamp.type=LogAppendTime"
-	}
-	if s.RetentionMillis > 0 {
-		topic += fmt.Sprintf(" and retention.ms=%d, which is the delay plus the default", s.RetentionMillis)
+	separator := ", with "
+	for _, key := range cli.SortedKeys(s.TopicConfigs) {
+		topic += separator + key + "=" + s.TopicConfigs[key]
+		if key == "retention.ms" && s.ExtendsRetention {
+			topic += ", which is the delay plus the default"
+		}
+		separator = " and "
 	}
 	step(s.CreatesTopic, "create", "Created", topic)
 	step(s.CreatesLetters, "create", "Created", "topic "+q.DeadLetterTopic+", whose dead letters do not expire")

@@ -5,9 +5,9 @@ import { h } from "../dom.js";
 import { holds } from "../facts.js";
 import { duration, plural, retention } from "../format.js";
 import { href } from "../url.js";
-import { bullets, button, input, muted, notice, pairs } from "../widgets.js";
+import { bullets, button, input, labeled, muted, notice, pairs } from "../widgets.js";
 
-const FIELDS = ["name", "topic", "delay", "partitions", "attempts", "backoff", "lock", "deadLetterTopic"];
+const FIELDS = ["name", "topic", "delay", "partitions", "attempts", "backoff", "lock", "deadLetterTopic", "configs"];
 
 /**
  * The warnings of each queue that this tab has set up. Some are known only once its topic exists.
@@ -46,16 +46,16 @@ const existence = ({ groupExists, queue: { group } }) => {
     : h("p", {}, `The group ${group} is new.`);
 };
 
-/** @type {(queue: Queue) => string} */
-const newTopicConfigs = ({ delayMs, retentionMs }) => {
-  if (!delayMs) return "";
-  return `, with message.timestamp.type=LogAppendTime${retentionMs === null ? "" : ` and retention.ms=${retentionMs}`}`;
+/** @type {(configs: Record<string, string>) => string} */
+const withConfigs = (configs) => {
+  const listed = Object.entries(configs).map(([key, value]) => `${key}=${value}`);
+  return listed.length > 0 ? `, with ${listed.join(" and ")}` : "";
 };
 
 /** @type {(plan: Endpoints["queue-plan"]) => string[]} */
-const changes = ({ queue, groupExists, createsTopic, createsLetters, enablesLetters, set, remove }) => [
+const changes = ({ queue, groupExists, createsTopic, topicConfigs, createsLetters, enablesLetters, set, remove }) => [
   ...(groupExists === false ? [`Create the group ${queue.group}`] : []),
-  ...(createsTopic ? [`Create the topic ${queue.topic}${newTopicConfigs(queue)}`] : []),
+  ...(createsTopic ? [`Create the topic ${queue.topic}${withConfigs(topicConfigs)}`] : []),
   ...(createsLetters ? [`Create the topic ${queue.deadLetterTopic}, whose dead letters do not expire`] : []),
   ...(enablesLetters ? [`Enable dead letters in the topic ${queue.deadLetterTopic}`] : []),
   ...Object.entries(set).map(([key, value]) => `Set ${key}=${value}`),
@@ -124,6 +124,10 @@ const settingsForm = ({ minAttempts, maxAttempts }) => ({
       input("Backoff", { name: "backoff", placeholder: "Such as 10s" }),
       input("Lock duration", { name: "lock", placeholder: "Such as 30s" }),
       input("Dead-letter topic", { name: "deadLetterTopic", placeholder: "dlq.GROUP" }),
+    ),
+    labeled(
+      "Configs of a new topic, one per line",
+      h("textarea", { name: "configs", rows: 2, placeholder: "retention.bytes=1GiB\nretention.ms=7d" }),
     ),
     muted("An empty setting gets its default, or keeps its value if the queue exists."),
   ],
