@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/service/clients"
 	"barnabas/internal/service/teams"
 )
@@ -38,6 +39,12 @@ func isInsiderOfTeam(caller command.Caller, team *config.Team) bool {
 	return len(team.Prefixes) > 0 && !slices.ContainsFunc(team.Prefixes, isOutside)
 }
 
+// mayDescribeTeam is true for the team's insiders, and for whoever may describe the cluster.
+func mayDescribeTeam(caller command.Caller, c *config.Broker, name string) bool {
+	return caller.MayDescribe(command.Cluster, "") ||
+		slices.ContainsFunc(c.Teams(), func(team *config.Team) bool { return team.Name == name && isInsiderOfTeam(caller, team) })
+}
+
 func isInsiderOfAny(caller command.Caller, c *config.Broker) bool {
 	return slices.ContainsFunc(c.Teams(), func(team *config.Team) bool {
 		return slices.ContainsFunc(team.Prefixes, func(prefix string) bool { return isInsiderOfPrefix(caller, prefix) })
@@ -55,7 +62,8 @@ func (b *Broker) serveTeams(ctx context.Context, caller command.Caller, in admin
 			visible[t.Name] = true
 			list = append(list, adminreq.Team{
 				Name: t.Name, Prefixes: append([]string{}, t.Prefixes...), Contact: t.Contact,
-				MaxPartitions: t.MaxTotalPartitions, MaxBytes: t.MaxTotalBytes,
+				MaxPartitions: t.MaxTotalPartitions, MaxBytes: t.MaxTotalBytes, Quotas: b.teamQuotas(caller, t),
+				MinReplicas: t.MinReplicas, MaxTopicPartitions: t.MaxPartitions, MaxRetentionMs: t.MaxRetentionMs,
 				Partitions: unknown, ReservedBytes: unknown, UnboundedTopics: unknown, StoredBytes: unknown, BytesIn: unknown, BytesOut: unknown,
 			})
 		}
@@ -79,6 +87,30 @@ func (b *Broker) serveTeams(ctx context.Context, caller command.Caller, in admin
 		}
 	}
 	return list, nil
+}
+
+// teamQuotas returns the quotas of a team's applications. Brokers know no members, so those are the users whom an
+// ACL lets write to a whole prefix. One who is no insider is left out, since the team must not learn of it.
+func (b *Broker) teamQuotas(caller command.Caller, team *config.Team) map[string]map[string]float64 {
+	maySee := isInsiderOfTeam(caller, team) || caller.MayDescribeConfigs(command.Cluster, "")
+	if !maySee || b.Authorizer == nil {
+		return nil
+	}
+
+	quotas := map[string]map[string]float64{}
+	for _, prefix := range team.Prefixes {
+		for _, e := range b.Authorizer.Policy().List(acl.Pattern{Resource: acl.Topic, Type: acl.Prefixed, Name: prefix}).Entries {
+			user, isUser := strings.CutPrefix(e.Principal, "User:")
+			writes := e.Permission == acl.Allow && (e.Operation == acl.Write || e.Operation == acl.All)
+			if !isUser || !writes || !isInsiderOfPrefix(caller.Other(e.Principal, e.Host, nil), prefix) {
+				continue
+			}
+			if rates := b.Quotas.Rates(user); len(rates) > 0 {
+				quotas[e.Principal] = rates
+			}
+		}
+	}
+	return quotas
 }
 
 // addUsage gives each team this broker's share. The rates are the sums of what clients --topic shows.

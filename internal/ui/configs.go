@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/config"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/operation/units"
@@ -61,7 +62,8 @@ func getConfigs(r *request) (any, error) {
 		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Name, b.Name)) // overrides first
 	})
 	for _, c := range described {
-		rows = append(rows, configRow{c.Name, c.Value, c.Source.String(), c.IsSensitive, c.ReadOnly, deletesRecords(c.Name), c.Documentation, ""})
+		readOnly := c.ReadOnly || config.TeamDefinition(c.Name) != nil // a single broker rejects a team's keys
+		rows = append(rows, configRow{c.Name, c.Value, c.Source.String(), c.IsSensitive, readOnly, deletesRecords(c.Name), c.Documentation, ""})
 	}
 	if kind == kmsg.ConfigResourceTypeTopic {
 		rows = append(rows, r.unsetValidationConfigs(rows)...)

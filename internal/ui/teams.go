@@ -17,6 +17,11 @@ func getHasTeams(r *request) (any, error) {
 	return map[string]bool{"found": len(visible) > 0}, err
 }
 
+type teamRow struct {
+	adminreq.Team
+	Limits []string `json:"limits"`
+}
+
 // getTeams is "barnabas teams list".
 func getTeams(r *request) (any, error) {
 	found, err := teams.List(r.ctx, r.kafka, detailTimeout)
@@ -24,8 +29,13 @@ func getTeams(r *request) (any, error) {
 		return nil, err
 	}
 
-	rows := slices.DeleteFunc(found.Teams, func(t adminreq.Team) bool { return !r.matches(t.Name) && !r.matches(t.Contact) })
-	sortRows(r, rows, func(t adminreq.Team, column string) (int64, string) {
+	var rows []teamRow
+	for _, t := range found.Teams {
+		if r.matches(t.Name) || r.matches(t.Contact) {
+			rows = append(rows, teamRow{t, teams.DescribeLimits(t)})
+		}
+	}
+	sortRows(r, rows, func(t teamRow, column string) (int64, string) {
 		figures := map[string]int64{
 			"partitions": t.Partitions, "reserved": t.ReservedBytes, "stored": t.StoredBytes, "bytes-in": t.BytesIn, "bytes-out": t.BytesOut,
 		}

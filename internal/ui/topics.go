@@ -3,6 +3,7 @@ package ui
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"barnabas/internal/operation/topics"
@@ -96,9 +97,11 @@ func getTopics(r *request) (any, error) {
 		return nil, err
 	}
 	e := r.gatherEvidence(meta.Topics...)
+	prefix, isPrefix := strings.CutSuffix(strings.TrimSpace(r.query.Get("q")), "*") // no topic's name has a *
 	var rows []*topicRow
 	for _, t := range meta.Topics {
-		if r.matches(*t.Topic) && (!holdsState(t) || r.query.Has("internal")) {
+		isFound := r.matches(*t.Topic) || isPrefix && strings.HasPrefix(*t.Topic, prefix)
+		if isFound && (!holdsState(t) || r.query.Has("internal")) {
 			rows = append(rows, newTopicRow(t, e))
 		}
 	}

@@ -45,7 +45,7 @@ func (s *Service) newViewer(caller command.Caller) *viewer {
 func guardOf(e eventreq.Event) guard {
 	name := e.Resource.Name
 	switch e.Resource.Kind {
-	case problem.KindTopic, problem.KindGroup, problem.KindTransactionalID:
+	case problem.KindTopic, problem.KindGroup, problem.KindTransactionalID, problem.KindTeam:
 		return guard{command.Resource(e.Resource.Kind), name}
 	case problem.KindSubject: // the registry applies the ACLs of the subject's topic
 		if topic, isKey := strings.CutSuffix(name, "-key"); isKey {
@@ -56,7 +56,7 @@ func guardOf(e eventreq.Event) guard {
 	return guard{kind: command.Cluster}
 }
 
-// sees reports whether the caller may describe a resource. An insider sees only its team's topics and groups.
+// sees reports whether the caller may describe a resource. An insider sees only its team, with its topics and groups.
 func (v *viewer) sees(g guard) bool {
 	sees, known := v.seen[g]
 	switch {

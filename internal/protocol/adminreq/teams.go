@@ -29,7 +29,7 @@ func Sum(a, b int64) int64 {
 	return a + b
 }
 
-// Team is a team with its limits on totals, which are -1 if it has none, and with what it uses.
+// Team is a team with its limits, which are -1 if it has none, and with what it uses.
 type Team struct {
 	Name     string   `json:"name"`
 	Prefixes []string `json:"prefixes"`
@@ -37,6 +37,13 @@ type Team struct {
 
 	MaxPartitions int64 `json:"max_total_partitions"`
 	MaxBytes      int64 `json:"max_total_bytes"`
+
+	// The limits on single topics are 0 if the broker is too old to report them.
+	MinReplicas        int64 `json:"min_replicas"`
+	MaxTopicPartitions int64 `json:"max_partitions"`
+	MaxRetentionMs     int64 `json:"max_retention_ms"`
+	// Quotas are those of the team's applications, by principal and by a key such as producer_byte_rate.
+	Quotas map[string]map[string]float64 `json:"quotas,omitempty"`
 
 	Partitions    int64 `json:"partitions"`
 	ReservedBytes int64 `json:"reserved_bytes"`

@@ -18,6 +18,8 @@ const (
 	Group           Resource = "group"
 	TransactionalID Resource = "transactional-id"
 	DelegationToken Resource = "delegation-token"
+	// Team has no ACLs of its own. Its insiders may describe it, and whoever may describe the Cluster.
+	Team Resource = "team"
 )
 
 // Caller is the sender of a command.
@@ -40,8 +42,11 @@ type Caller struct {
 	Other func(principal, host string, groups []string) Caller
 }
 
-// SeesInside reports whether the caller is an insider of a topic or a group that no ACL hides from it.
+// SeesInside reports whether the caller is an insider of a topic or a group that no ACL hides from it, or may describe a team.
 func (c Caller) SeesInside(kind Resource, name string) bool {
+	if kind == Team {
+		return c.MayDescribe(kind, name)
+	}
 	return (kind == Topic || kind == Group) && c.IsInsider(name) && c.MayDescribe(kind, name)
 }
 

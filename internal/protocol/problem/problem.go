@@ -33,7 +33,7 @@ const (
 type Kind string
 
 // The kinds of resources. The first four need Describe on the resource itself, and all others
-// need Describe on the cluster.
+// need Describe on the cluster. A team's insiders also see its problems.
 const (
 	KindTopic           Kind = "topic"
 	KindGroup           Kind = "group"

@@ -92,6 +92,25 @@ func partOf(n znode.EntityName) part {
 	return part{named, n.Name}
 }
 
+// Rates returns the quotas that hold for a user whose client id has none of its own, by config key. m may be nil.
+func (m *Manager) Rates(user string) map[string]float64 {
+	if !m.Enabled() {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	rates := map[string]float64{}
+	for kind := range Connection {
+		if _, rate, ok := m.mu.limits.find(kind, user, ""); ok {
+			rates[kind.property()] = rate
+		} else if rate, ok := m.o.Defaults[kind]; ok {
+			rates[kind.property()] = rate
+		}
+	}
+	return rates
+}
+
 // Client holds the meters of a principal with a client id. It is immutable.
 type Client struct {
 	principal, id string

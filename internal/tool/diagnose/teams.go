@@ -22,7 +22,7 @@ func TeamsCommand() *cli.Command {
 		Name: "teams", Short: "Show what each team uses, against its limits",
 		Long: "Teams are declared in the files of barnabas apply. An insider sees its own team, and Describe on the cluster shows all.",
 		Actions: []cli.Action{{
-			Word: "list", Summary: "Show each team's contact, partitions, reserved and stored bytes, and rates.", Effect: cli.Reads,
+			Word: "list", Summary: "Show each team's contact, partitions, reserved and stored bytes, rates, limits and quotas.", Effect: cli.Reads,
 			Details: "RESERVED is what counts against max.total.bytes. STORED is the size of all replicas on the brokers' disks. " +
 				"Rates cover the last half minute or more. A figure that could not be measured is -, and -1 in JSON, as is a limit that is not set.",
 			Examples: []string{"barnabas teams list"},
@@ -73,6 +73,12 @@ func printTeams(c *cli.Call, all []adminreq.Team) {
 		})
 	}
 	c.PrintColumns(0, rows)
+
+	for _, t := range all {
+		if limits := teams.DescribeLimits(t); len(limits) > 0 {
+			c.Printf("\nLimits of team %s:\n  %s\n", t.Name, strings.Join(limits, "\n  "))
+		}
+	}
 
 	if slices.ContainsFunc(all, func(t adminreq.Team) bool { return t.UnboundedTopics > 0 }) {
 		c.Notef("A team with + also has topics that reserve nothing, because no retention.bytes bounds them.")

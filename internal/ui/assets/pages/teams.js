@@ -33,7 +33,7 @@ const against = (used, limit, format) => [
 /** @type {(team: Team) => Content} */
 const identity = ({ name, prefixes, contact }) => [
   h("strong", {}, name),
-  prefixes.map((prefix) => [" ", link(`${prefix}*`, "topics", { q: prefix })]),
+  prefixes.flatMap((prefix) => [`${prefix}*`, `dlq.${prefix}*`]).map((q) => [" ", link(q, "topics", { q })]),
   h("div", {}, muted(contact)),
 ];
 
@@ -41,7 +41,7 @@ const identity = ({ name, prefixes, contact }) => [
 const reserved = (team) => [
   against(team.reserved_bytes, team.max_total_bytes, bytes),
   team.unbounded_topics > 0 &&
-    h("div", {}, muted(`and ${plural(team.unbounded_topics, "topic")} without a size limit`)),
+    h("div.unbounded", {}, muted(`and ${plural(team.unbounded_topics, "topic")} without a size limit`)),
 ];
 
 /** @type {import("../table.js").Column<Team>[]} */
@@ -50,13 +50,19 @@ const COLUMNS = [
   {
     title: "Partitions",
     sort: "partitions",
-    style: "number",
+    style: "number titled",
     cell: (t) => against(t.partitions, t.max_total_partitions, count),
   },
-  { title: "Reserved", sort: "reserved", style: "number extra", cell: reserved },
-  { title: "Stored", sort: "stored", style: "number", cell: (t) => against(t.stored_bytes, t.max_total_bytes, bytes) },
-  { title: "In/s", sort: "bytes-in", style: "number extra", cell: (t) => bytes(t.bytes_in_per_second) },
-  { title: "Out/s", sort: "bytes-out", style: "number extra", cell: (t) => bytes(t.bytes_out_per_second) },
+  { title: "Reserved", sort: "reserved", style: "number titled", cell: reserved },
+  {
+    title: "Stored",
+    sort: "stored",
+    style: "number titled",
+    cell: (t) => against(t.stored_bytes, t.max_total_bytes, bytes),
+  },
+  { title: "In/s", sort: "bytes-in", style: "number titled", cell: (t) => bytes(t.bytes_in_per_second) },
+  { title: "Out/s", sort: "bytes-out", style: "number titled", cell: (t) => bytes(t.bytes_out_per_second) },
+  { title: "Other limits", style: "limits", cell: (t) => t.limits.map((limit) => h("div", {}, limit)) },
 ];
 
 /** @type {Page} */
@@ -64,6 +70,10 @@ export const teamsPage = (view) => () => [
   heading("Teams", "Cluster"),
   loaded(view.use("teams", listParams(view), { interval: POLL_MS }), ({ teams, warnings }) => [
     warnings.length > 0 && notice("warn", "Some figures are unknown", bullets(warnings)),
-    card("", toolbar(searchBox(view, "Search teams")), pagedTable(view, teams, TEXT, COLUMNS)),
+    card(
+      "",
+      toolbar(searchBox(view, "Search teams")),
+      h("div.entries.teams", {}, pagedTable(view, teams, TEXT, COLUMNS)),
+    ),
   ]),
 ];
