@@ -19,7 +19,7 @@ export const toast = (message) => {
  * @property {string} title
  * @property {string} action the text of the submit button, which is "Preview" for a step that only reads
  * @property {string} [confirm] the name to type, in the field "confirm", before a destructive action
- * @property {(field: import("./dom.js").Fields) => Content} [body]
+ * @property {(field: import("./dom.js").Fields, redraw: () => void) => Content} [body]
  * @property {(field: import("./dom.js").Fields) => string} [denial] why these fields cannot be submitted
  * @property {(field: import("./dom.js").Fields) => Promise<{ message: string } | Form>} submit ends, or gives the next step
  */
@@ -104,7 +104,7 @@ export const openDialog = (view, form) => {
           "aria-busy": String(Boolean(busy)),
         },
         h("h2", {}, title),
-        h("div.stack", {}, body ? body(field) : busy && muted("Loading…")),
+        h("div.stack", {}, body ? body(field, () => draw({})) : busy && muted("Loading…")),
         denial && notice("info", denial),
         confirm && !hasEnded && input(`Type ${confirm} to confirm`, { name: "confirm" }),
         problem && h("div.failure", {}, failureNotice(problem)),

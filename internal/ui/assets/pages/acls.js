@@ -4,6 +4,7 @@ import { onCluster, shellWord } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { words } from "../format.js";
+import { harmPreview } from "../harm.js";
 import { deniedOnCluster, guard } from "../rights.js";
 import { listParams, pagedTable } from "../table.js";
 import {
@@ -87,21 +88,25 @@ const addForm = {
 };
 
 /** @type {(acl: Endpoints["acls"]["rows"][number]) => import("../dialog.js").Form} */
-const deleteForm = (acl) => ({
-  title: "Delete an ACL",
-  action: "Delete ACL",
-  confirm: acl.principal,
-  body: () => [
-    h(
-      "p",
-      {},
-      `${words(acl.permission)} ${words(acl.operation)} on ${words(acl.type)} ${acl.resource}, from host ${acl.host}.`,
-    ),
-    (acl.pattern === "PREFIXED" || acl.resource === "*") &&
-      notice("warn", "This ACL covers every name that it matches."),
-  ],
-  submit: () => post("delete-acl", acl),
-});
+const deleteForm = (acl) => {
+  const harm = harmPreview();
+  return {
+    title: "Delete an ACL",
+    action: "Delete ACL",
+    confirm: acl.principal,
+    body: (_, redraw) => [
+      h(
+        "p",
+        {},
+        `${words(acl.permission)} ${words(acl.operation)} on ${words(acl.type)} ${acl.resource}, from host ${acl.host}.`,
+      ),
+      (acl.pattern === "PREFIXED" || acl.resource === "*") &&
+        notice("warn", "This ACL covers every name that it matches."),
+      harm(acl.permission === "ALLOW" && { of: "access", name: acl.principal }, redraw),
+    ],
+    submit: () => post("delete-acl", acl),
+  };
+};
 
 const text = (topic = "TOPIC") => ({
   noun: "ACL",
@@ -111,11 +116,11 @@ const text = (topic = "TOPIC") => ({
   ],
 });
 
-/** @type {(view: View, label: string, form: import("../dialog.js").Form) => Content} */
+/** @type {(view: View, label: string, form: () => import("../dialog.js").Form) => Content} */
 const action = (view, label, form) =>
   view.writes &&
   guard(
-    button(label, () => openDialog(view, form)),
+    button(label, () => openDialog(view, form())),
     deniedOnCluster(view, "Alter"),
   );
 
@@ -142,11 +147,18 @@ export const aclList = (view, topic) =>
               inline(muted(words(a.type)), code(a.resource), a.pattern === "PREFIXED" && badge("plain", "Prefix")),
           },
           { title: "Host", style: "host", cell: (a) => code(a.host) },
-          { title: "", cell: (a) => action(view, "Delete", deleteForm(a)) },
+          { title: "", cell: (a) => action(view, "Delete", () => deleteForm(a)) },
         ]),
       ),
     ),
   );
 
 /** @type {Page} */
-export const aclsPage = (view) => () => [heading("ACLs", "Cluster", action(view, "Add ACL", addForm)), aclList(view)];
+export const aclsPage = (view) => () => [
+  heading(
+    "ACLs",
+    "Cluster",
+    action(view, "Add ACL", () => addForm),
+  ),
+  aclList(view),
+];

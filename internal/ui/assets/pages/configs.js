@@ -4,6 +4,7 @@ import { commandLine } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { bytes, duration, words } from "../format.js";
+import { harmPreview } from "../harm.js";
 import { denied, guard, withheld } from "../rights.js";
 import { pagedTable, paginate } from "../table.js";
 import { badge, card, checkbox, code, inline, input, loaded, muted, notice, searchBox, toolbar } from "../widgets.js";
@@ -41,11 +42,12 @@ const unitHint = (name, typed) => {
 const edit = (view, kind, config, topicId) => {
   const name = view.param("name");
   const isOverride = config.source === (kind === "group" ? "GROUP_CONFIG" : `DYNAMIC_${kind.toUpperCase()}_CONFIG`);
+  const harm = harmPreview();
   openDialog(view, {
     title: `Edit ${config.name}`,
     action: "Save",
     confirm: config.destructive ? name : undefined,
-    body: (field) => [
+    body: (field, redraw) => [
       config.documentation && muted(config.documentation.replaceAll(/<\/?[a-z][^>]*>/g, "")), // Kafka's contains HTML tags
       input("Value", {
         name: "value",
@@ -58,6 +60,17 @@ const edit = (view, kind, config, topicId) => {
       inUnits(config.name, field("value")),
       isOverride && checkbox("Remove the override", { name: "remove" }),
       config.destructive && notice("warn", "Changing this setting can delete records."),
+      harm(
+        config.destructive &&
+          Boolean(field("value") || field("remove")) && {
+            of: "config",
+            kind,
+            name,
+            key: config.name,
+            value: field("value"),
+          },
+        redraw,
+      ),
     ],
     submit: (field) =>
       post("alter-config", {

@@ -3,6 +3,7 @@ import { post, problemOf } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { plural } from "../format.js";
+import { harmPreview } from "../harm.js";
 import { href } from "../url.js";
 import { input, labeled, muted, notice } from "../widgets.js";
 import { keepGrowthWarnings } from "./growth.js";
@@ -56,12 +57,13 @@ export const createTopic = (view) =>
   });
 
 /** @type {(view: View, topic: Topic) => void} */
-export const growTopic = (view, { name, id, partitions }) =>
+export const growTopic = (view, { name, id, partitions }) => {
+  const harm = harmPreview();
   openDialog(view, {
     title: `Add partitions to ${name}`,
     action: "Add partitions",
     confirm: name,
-    body: () => [
+    body: (_, redraw) => [
       input("Total partitions", {
         name: "partitions",
         type: "number",
@@ -71,6 +73,7 @@ export const growTopic = (view, { name, id, partitions }) =>
         value: partitions + 1,
       }),
       notice("warn", "Partitions cannot be removed.", "Existing keys may map to other partitions from now on."),
+      harm({ of: "growth", name }, redraw),
     ],
     submit: async (field) => {
       const growth = {
@@ -86,6 +89,7 @@ export const growTopic = (view, { name, id, partitions }) =>
       return outcome;
     },
   });
+};
 
 /** The status of a deletion that the brokers have rejected, because their backup may lack records. */
 const NOT_BACKED_UP = 424;
@@ -111,30 +115,39 @@ const submitDeletion = (name, send) => async (field) => {
 };
 
 /** @type {(view: View, topic: Topic) => void} */
-export const emptyTopic = (view, { name, id, partitions }) =>
+export const emptyTopic = (view, { name, id, partitions }) => {
+  const harm = harmPreview();
   openDialog(view, {
     title: `Empty ${name}`,
     action: "Delete records",
     confirm: name,
-    body: () =>
+    body: (_, redraw) => [
       notice(
         "warn",
         "This cannot be undone.",
         `All records in ${plural(partitions, "partition")} are deleted. The topic and its configuration remain.`,
       ),
+      harm({ of: "deletion", name }, redraw),
+    ],
     submit: submitDeletion(name, (body) => post("empty-topic", { ...body, topicId: id, shownPartitions: partitions })),
   });
+};
 
 /** @type {(view: View, topic: Topic) => void} */
-export const deleteTopic = (view, { name, id }) =>
+export const deleteTopic = (view, { name, id }) => {
+  const harm = harmPreview();
   openDialog(view, {
     title: `Delete ${name}`,
     action: "Delete topic",
     confirm: name,
-    body: () => notice("warn", "This cannot be undone.", "The topic is deleted with its records and configuration."),
+    body: (_, redraw) => [
+      notice("warn", "This cannot be undone.", "The topic is deleted with its records and configuration."),
+      harm({ of: "deletion", name }, redraw),
+    ],
     submit: submitDeletion(name, async (body) => {
       const outcome = await post("delete-topic", { ...body, topicId: id });
       location.hash = href("topics");
       return outcome;
     }),
   });
+};

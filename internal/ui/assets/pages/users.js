@@ -3,6 +3,7 @@ import { get, post } from "../api.js";
 import { loadDialog, openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
+import { harmPreview } from "../harm.js";
 import { deniedOnCluster, guard } from "../rights.js";
 import { listParams, pagedTable } from "../table.js";
 import {
@@ -65,13 +66,19 @@ const passwordForm = ({ name }) => ({
 });
 
 /** @type {(user: User) => import("../dialog.js").Form} */
-const deleteForm = ({ name }) => ({
-  title: `Delete the user ${name}`,
-  action: "Delete user",
-  confirm: name,
-  body: () => h("p", {}, "It loses its passwords, connections and delegation tokens, and the ACLs that allow it."),
-  submit: (field) => post("alter-user", { name, confirm: field("confirm") }),
-});
+const deleteForm = ({ name }) => {
+  const harm = harmPreview();
+  return {
+    title: `Delete the user ${name}`,
+    action: "Delete user",
+    confirm: name,
+    body: (_, redraw) => [
+      h("p", {}, "It loses its passwords, connections and delegation tokens, and the ACLs that allow it."),
+      harm({ of: "access", name: `User:${name}` }, redraw),
+    ],
+    submit: (field) => post("alter-user", { name, confirm: field("confirm") }),
+  };
+};
 
 /** @type {(view: View, label: string, open: () => void) => Content} */
 const action = (view, label, open) => view.writes && guard(button(label, open), deniedOnCluster(view, "Alter"));

@@ -1,4 +1,5 @@
-// Every action of the UI, with the commands that prepare it, disturb it and show its effect. changes.js runs them.
+// Every action of the UI, with the commands that prepare it, disturb it and show its effect.
+// changes.js runs them as the admin, and roles.js as the members of a team.
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { barnabas, command, field, page, paste, press, see, setting } from "./harness.js";

@@ -2,6 +2,7 @@
 // compares what the page says with what the commands report. ONLY is a pattern that selects steps.
 import assert from "node:assert/strict";
 import { renameSync } from "node:fs";
+import { awaitState, button, logIn, PATIENCE_MS, prepare, selected, setUp, typeName, visit } from "./change-steps.js";
 import {
   CHANGES,
   commit,
@@ -14,27 +15,12 @@ import {
   schemas,
   schemaWith,
 } from "./change-table.js";
-import {
-  browser,
-  checkLayout,
-  command,
-  field,
-  follow,
-  open,
-  page,
-  paste,
-  press,
-  see,
-  setting,
-  step,
-} from "./harness.js";
+import { browser, checkLayout, command, field, follow, open, page, paste, press, see, setting } from "./harness.js";
+import { previewsOfAccess, previewsOfRecords } from "./previews.js";
 import { addLetters, previewQueue } from "./queues.js";
-
-/** @typedef {import("./change-table.js").Change} Change */
 
 const ON_KAFKA = setting("CLUSTER") === "Kafka";
 const UNKNOWN = "It is unknown whether the change was made.";
-const PATIENCE_MS = 60_000;
 
 // One dialog handles a lost response and a double click for every action. So CI tries them only where a
 // repetition would store or skip records, delete them, or change who has access.
@@ -57,76 +43,6 @@ assert.deepEqual(
   new Set(setting("ROUTES").split(" ")),
   "change-table.js must have a row for each action of server.go",
 );
-
-/** @type {typeof step} */
-const selected = async (name, run) => {
-  if (new RegExp(process.env.ONLY ?? "").test(name)) await step(name, run);
-};
-
-/**
- * Returns a tab of a person, and the header of its session.
- * @type {(tab: typeof page, user: string) => Promise<{ tab: typeof page, authorization: string }>}
- */
-const logIn = async (tab, user) => {
-  await tab.goto(`${setting("UI")}#/nowhere`);
-  await tab.getByLabel("User", { exact: true }).fill(user);
-  await tab.getByLabel("Password", { exact: true }).fill("secret");
-  await tab.keyboard.press("Enter");
-  await tab.locator("aside", { hasText: user }).waitFor();
-  return { tab, authorization: `Bearer ${await tab.evaluate(() => sessionStorage.getItem("barnabas.token"))}` };
-};
-
-/** @type {(name: string, tab?: typeof page) => import("playwright-core").Locator} */
-const button = (name, tab = page) => tab.getByRole("button", { name, exact: true }).last();
-
-/**
- * Opens a page anew, without the dialog and the data of the last one.
- * @type {(route: string, tab?: typeof page) => Promise<void>}
- */
-const visit = async (route, tab = page) => {
-  await tab.goto(`${setting("UI")}#/nowhere`);
-  await tab.getByText("There is no such page.").waitFor();
-  await tab.evaluate(() => document.querySelector("#toast")?.replaceChildren());
-  await tab.goto(`${setting("UI")}#/${route}`);
-};
-
-/**
- * Brokers learn of a change one after another.
- * @type {(read: () => string, want: string) => void}
- */
-const awaitState = (read, want) => {
-  const deadline = Date.now() + PATIENCE_MS;
-  let state = read();
-  while (state !== want && Date.now() < deadline) state = read();
-  assert.equal(state, want, "the cluster's state");
-};
-
-const typeName = async () => {
-  const input = page.getByLabel(/^Type .* to confirm$/);
-  const label = await input.locator("..").innerText();
-  await input.fill(label.split(" ")[1] ?? "");
-};
-
-/**
- * Returns the button that confirms a change.
- * @type {(change: Change, name: string, click?: "click" | "dblclick") => Promise<import("playwright-core").Locator>}
- */
-const prepare = async ({ page: route, opener, fill, action, typesName }, name, click = "click") => {
-  await visit(route(name));
-  if (opener) await button(opener)[click]();
-  await fill?.(name);
-  if (typesName) await typeName();
-  const confirm = page.locator(opener ? "dialog" : "main").getByRole("button", { name: action, exact: true });
-  await confirm.waitFor();
-  assert.equal(await page.locator("dialog[open]").count(), opener ? 1 : 0, "open dialogs");
-  return confirm;
-};
-
-/** @type {(change: Change, name: string) => Promise<void>} */
-const setUp = async (change, name) => {
-  await change.setUp?.(name);
-  awaitState(() => change.state(name), change.before);
-};
 
 /** @type {(route: string, handle: (request: import("playwright-core").Route) => Promise<void>) => Promise<unknown>} */
 const interceptOnce = (route, handle) => page.route(`**/api/${route}`, handle, { times: 1 });
@@ -347,7 +263,11 @@ await selected("the forms offer what the brokers accept", async () => {
   assert.equal(await field("Attempts").getAttribute("max"), "10");
 });
 
+await previewsOfRecords();
+
 if (!ON_KAFKA) {
+  await previewsOfAccess();
+
   await selected("deleting a queue says what stays, and creating it what it inherits", async () => {
     command("share-groups create again --topic again --partitions 1 --delay 15m");
     addLetters("again", "again", ["1", "2"]);

@@ -65,8 +65,12 @@ export const see = async (selector, ...texts) => {
 /** @type {(name: string) => Promise<void>} */
 export const follow = (name) => page.getByRole("link", { name, exact: true }).first().click();
 
+/** Waits until a dialog has said whom its change affects, since that moves its buttons. */
+export const awaitPreview = () => page.locator("dialog span[aria-busy]").waitFor({ state: "detached" });
+
 /** @type {(name: string) => Promise<void>} */
-export const press = (name) => page.getByRole("button", { name, exact: true }).last().click();
+export const press = (name) =>
+  awaitPreview().then(() => page.getByRole("button", { name, exact: true }).last().click());
 
 /** @param {string} label */
 export const field = (label) => page.getByLabel(label, { exact: true }).last();
