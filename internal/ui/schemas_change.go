@@ -110,7 +110,7 @@ func (r *request) planSubjectDeletion(client *sr.Client, subject string) (subjec
 
 	r, cancel := r.detail()
 	defer cancel()
-	return subjectPlan{array(versions), r.sentence(topics.SubjectDeletionWarning(r.ctx, r.kafka, subject))}, err
+	return subjectPlan{array(versions), r.sentence(topics.SubjectDeletionWarning(r.ctx, r.kafka, subject, false))}, err
 }
 
 func getSubjectPlan(r *request) (any, error) {

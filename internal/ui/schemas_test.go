@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/barnabastest"
+	"barnabas/internal/config"
 	"barnabas/internal/operation/groups"
 	"barnabas/test/support/real"
 
@@ -59,6 +60,36 @@ func TestProduceEncodesWithTheTopicsSchema(t *testing.T) {
 	readOnly := serve(t, Options{Bootstrap: c.Addrs()[0]})
 	if _, got := call(t, readOnly, "api/check-schema", `{"name":"orders-value","format":"AVRO","text":"\"int\""}`); !strings.Contains(got, `"compatible":false`) {
 		t.Errorf("the check on a read-only UI: %s", got)
+	}
+}
+
+func TestTheWarningOfASubjectsDeletionIsWhatBrokersThenDo(t *testing.T) {
+	c := barnabastest.Start(t, barnabastest.WithSchemaRegistry(), barnabastest.WithProperty(config.SchemaValidationKey, "true"))
+	s, k := serveCluster(t, c, kgo.UnknownTopicRetries(-1), kgo.MetadataMinAge(10*time.Millisecond))
+	for _, level := range []struct {
+		name, value, warning string
+		passes               bool
+	}{
+		{config.LevelID, "\x00\x00\x00\x00\x01{}", "still pass", true},
+		{config.LevelJSON, "{}", "all fail validation", false},
+	} {
+		topic, subject := level.name, level.name+"-value"
+		post(t, s, "register-schema", fmt.Sprintf(`{"name":%q,"format":"JSON","text":"{}"}`, subject), http.StatusOK, "with id 1")
+		rules := map[string]*string{config.ValidateValuesKey: new("true"), config.ValidationLevelKey: &level.name}
+		_, err := kadm.NewClient(k).CreateTopic(t.Context(), 1, 1, rules, topic)
+		must(t, err)
+		produce := func() error {
+			return k.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(level.value)}).FirstErr()
+		}
+		must(t, produce())
+
+		if got := get[subjectPlan](t, s, "subject-plan?name="+subject).Warning; !strings.Contains(got, level.warning) {
+			t.Errorf("level %s: warning = %q, want %q in it", level.name, got, level.warning)
+		}
+		post(t, s, "delete-subject", fmt.Sprintf(`{"name":%q,"confirm":%[1]q}`, subject), http.StatusOK, "Soft-deleted")
+		if err := produce(); (err == nil) != level.passes {
+			t.Errorf("level %s: error of a record after the deletion = %v, want it to pass: %t", level.name, err, level.passes)
+		}
 	}
 }
 

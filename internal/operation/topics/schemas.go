@@ -79,7 +79,7 @@ func (s SchemaCheck) latest(ctx context.Context, subject string) (*schema.Schema
 }
 
 // SubjectDeletionWarning returns a warning if the topic that a subject is named after validates by it, or may. Otherwise it returns "".
-func SubjectDeletionWarning(ctx context.Context, k kmsg.Requestor, subject string) string {
+func SubjectDeletionWarning(ctx context.Context, k kmsg.Requestor, subject string, isPermanent bool) string {
 	topic := schema.TopicOfSubject(subject)
 	if topic == subject {
 		return ""
@@ -90,14 +90,23 @@ func SubjectDeletionWarning(ctx context.Context, k kmsg.Requestor, subject strin
 	case errors.Is(described.Err, kerr.UnknownTopicOrPartition), errors.Is(described.Err, kerr.InvalidTopicException):
 		return ""
 	case described.Err != nil:
-		return fmt.Sprintf("the configs of topic %s cannot be read. If it validates by this subject, it rejects the records of a deleted version.", topic)
+		return fmt.Sprintf("the configs of topic %s cannot be read, so it is unknown whether it validates by this subject.", topic)
 	}
 
 	rules := ConfigChange{Current: ConfigsOf(described.Values())}.RulesAfter()
 	if rules == nil || !slices.Contains(catalog.TopicSubjects(topic, rules), subject) {
 		return ""
 	}
-	return fmt.Sprintf("topic %s validates by this subject. Records of a deleted version can fail validation, and all do once no version is left.", topic)
+
+	// A record with a schema id is checked by that version, which brokers find until it is deleted permanently.
+	effect := "Records with the id of a soft-deleted version still pass."
+	switch {
+	case rules.Level == config.LevelJSON:
+		effect = "Records must fit the latest version that is not deleted, and all fail validation once none is left."
+	case isPermanent:
+		effect = "Records with the id of a permanently deleted version fail validation."
+	}
+	return fmt.Sprintf("topic %s validates by this subject. %s", topic, effect)
 }
 
 // RulesAfter returns what a topic validates after the change, or nil.

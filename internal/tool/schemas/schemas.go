@@ -208,7 +208,7 @@ func (s *schemasCall) connect() error {
 			return err
 		}
 		if s.Args.Has("delete") {
-			if warning := topics.SubjectDeletionWarning(s.Context, k, s.subject); warning != "" {
+			if warning := topics.SubjectDeletionWarning(s.Context, k, s.subject, s.Args.Has("permanent")); warning != "" {
 				s.Warnf("%s", warning)
 			}
 		}
