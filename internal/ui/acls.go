@@ -113,6 +113,8 @@ func checkEffective(b acl.Binding) error {
 		return invalid("The resource has no name.")
 	case strings.Contains(name, acl.Wildcard) && (name != acl.Wildcard || b.Pattern.Type == acl.Prefixed):
 		return invalid("* is not a wildcard in %s. An ACL is for one name, for a prefix, or for all.", name)
+	case b.Pattern.Resource == acl.Topic && acls.TopicMistake(name) != "":
+		return invalid("Check the resource: %s.", acls.TopicMistake(name))
 	case !acl.HostCanMatch(b.Entry.Host):
 		return invalid("The host %s matches no client. Use one IP address; write IPv6 as in 0:0:0:0:0:0:0:1.", b.Entry.Host)
 	case op != acl.All && !b.Pattern.Resource.Operations().Has(op):

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -121,6 +122,9 @@ func readResource(rule *object) (b Binding) {
 	if strings.Contains(b.Name, "*") && !isWildcard {
 		o.l.notef(o.position("name"), "the * in %q is an ordinary character; "+
 			"for a prefix, leave it out and set patternType: prefixed", b.Name)
+	}
+	if mistake := acls.TopicMistake(b.Name); b.Resource == kmsg.ACLResourceTypeTopic && mistake != "" {
+		o.l.notef(o.position("name"), "%s", mistake)
 	}
 	return b
 }

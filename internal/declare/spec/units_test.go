@@ -63,3 +63,13 @@ func TestARetentionInMinutesGetsANote(t *testing.T) {
 		t.Errorf("notes = %q, want %q", notes, want)
 	}
 }
+
+func TestARetentionThatLacksItsUnitGetsANote(t *testing.T) {
+	const note = "retention.ms is in milliseconds: 7 deletes records after 7ms"
+	for value, want := range map[string]bool{"7": true, "7ms": false, "7d": false} {
+		notes := strings.Join(mustLoad(t, topicWith+"retention.ms: "+value).Notes, "\n")
+		if strings.Contains(notes, note) != want {
+			t.Errorf("notes of retention.ms=%s = %q, want %q in them: %t", value, notes, note, want)
+		}
+	}
+}

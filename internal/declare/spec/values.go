@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/operation/units"
 )
 
@@ -159,6 +160,9 @@ func (o *object) withoutUnit(key string, d *config.Definition, text string) (val
 
 	if note := units.Note(key, text); value != text && note != "" {
 		o.l.notef(o.position(key), "%s", note)
+	}
+	for _, warning := range topics.SuspectUnits(map[string]string{key: text}) {
+		o.l.notef(o.position(key), "%s", strings.TrimSuffix(warning, "."))
 	}
 	return value, true
 }

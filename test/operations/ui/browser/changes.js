@@ -233,6 +233,7 @@ await selected("an ACL means what was typed, or is rejected", async () => {
     ["user:bob", "orders", "Kafka spells it User:bob"],
     ["User:bob", "  ", "name is missing"],
     ["User:bob", "a*b", "not a wildcard"],
+    ["User:bob", "a,b", "not a list"],
   ])) {
     await field("Principal").fill(principal);
     await field("Resource name").fill(resource);
@@ -245,6 +246,10 @@ await selected("an ACL means what was typed, or is rejected", async () => {
   await page.keyboard.press("Enter");
   await see("#toast p", "Added 1 ACL");
 
+  assert.match(
+    paste("barnabas acls add --allow-principal User:al --operation Read --topic a,b -b $BOOTSTRAP 2>&1"),
+    /not a list/,
+  );
   command("acls add --allow-principal User:bobby --operation Read --topic b");
   command("users create bob --password-file -", "the-first-password");
   await visit("users?q=bob");
