@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"barnabas/internal/operation/records"
 )
 
 const (
@@ -14,7 +16,7 @@ const (
 	maxOfferedName   = 200
 )
 
-// columns are the paths of fields in decoded values, as records.Fields takes them.
+// columns are the names of fields in decoded records, as records.NewColumns takes them.
 type columns []string
 
 // columns reads the query's list, in whose names "%" and "," are percent-encoded.
@@ -33,7 +35,7 @@ func (r *request) columns() (chosen columns, err error) {
 	return chosen, nil
 }
 
-// fieldNames is the set of the paths that some values have.
+// fieldNames is the set of the paths that a record has.
 type fieldNames map[string]bool
 
 // add adds the paths of a document's innermost fields. The document is at path.
@@ -61,11 +63,18 @@ func (f fieldNames) add(path string, document any) {
 	}
 }
 
-// getFields returns the fields that the values on a page of a search have. It takes the query of getRecords.
-func getFields(r *request) (any, error) {
+// fieldsOf returns the names under which a record's fields are offered as columns.
+func fieldsOf(r records.Record) []string {
 	fields := fieldNames{}
-	if _, err := r.searchPage(fields); err != nil {
-		return nil, err
+	fields.add("", records.ParseFields(records.Readable(r.DecodedValue, r.Value)))
+	for _, name := range []string{"key", "value"} {
+		if fields[name] { // by itself, that name would show the whole key or value of a record that lacks the field
+			delete(fields, name)
+			fields["value."+name] = true
+		}
 	}
-	return array(slices.Sorted(maps.Keys(fields))), nil
+
+	fields.add("key", records.ParseFields(records.Readable(r.DecodedKey, r.Key)))
+	delete(fields, "key") // a key that has no fields
+	return slices.Sorted(maps.Keys(fields))
 }

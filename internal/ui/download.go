@@ -37,6 +37,8 @@ type downloadStatus struct {
 	// Incomplete is set if the file will lack records even after all spans. A warning says why.
 	Incomplete bool     `json:"incomplete"`
 	Warnings   []string `json:"warnings"`
+	// UnknownFields is of the piece alone. The browser keeps those that no other piece withdraws.
+	UnknownFields []string `json:"unknownFields"`
 }
 
 type downloadPlan struct {
@@ -210,7 +212,7 @@ func downloadProblem(err error) error {
 
 // leave notes what remains of a plan.
 func (p *piece) leave(plan records.Plan) {
-	p.status.Incomplete = plan.Incomplete
+	p.status.Incomplete, p.status.UnknownFields = plan.Incomplete, plan.FieldWarnings
 	for _, s := range plan.Spans {
 		if s.From < s.To {
 			p.status.Spans = append(p.status.Spans, [3]int64{int64(s.Partition), s.From, s.To})

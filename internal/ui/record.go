@@ -67,7 +67,8 @@ type recordView struct {
 	Transactional bool       `json:"transactional"`
 	Transaction   string     `json:"transaction"` // a records.Transaction
 
-	Columns map[string]*blob `json:"columns,omitempty"` // by field; nil if the value lacks it
+	Columns map[string]*blob `json:"columns,omitempty"` // by field; nil if the record lacks it
+	Fields  []string         `json:"fields,omitempty"`  // that could be columns, if the request asks for them
 
 	sortTime int64 // see search.setSortTimes
 }

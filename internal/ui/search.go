@@ -3,6 +3,7 @@ package ui
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -29,7 +30,7 @@ type search struct {
 	scanner  records.Search
 	next     positions
 	columns  columns
-	fields   fieldNames // nil unless the request asks for them
+	ends     positions
 
 	Records       []recordView `json:"records"`
 	Scanned       int64        `json:"scanned"`
@@ -40,7 +41,7 @@ type search struct {
 	Warnings      []string     `json:"warnings"`
 	Conditions    bool         `json:"conditions"`    // the filter compares fields
 	FilterNote    string       `json:"filterNote"`    // why the filter may have missed records
-	UnknownFields []string     `json:"unknownFields"` // a sentence for each field of the filter that no record had
+	UnknownFields []string     `json:"unknownFields"` // records.Search.FieldWarnings
 }
 
 // filterText returns the query's filter. Spaces at its ends are invisible in the box, so they do not count.
@@ -48,10 +49,7 @@ func (r *request) filterText() string { return strings.TrimSpace(r.query.Get("fi
 
 // getRecords also serves the live tail: the newest page after the previous ends.
 // A fast topic therefore costs no more than a slow one.
-func getRecords(r *request) (any, error) { return r.searchPage(nil) }
-
-// searchPage finds the query's page. It adds the fields of the records to fields, unless that is nil.
-func (r *request) searchPage(fields fieldNames) (*search, error) {
+func getRecords(r *request) (any, error) {
 	chosen, err := r.columns()
 	if err != nil {
 		return nil, err
@@ -59,7 +57,7 @@ func (r *request) searchPage(fields fieldNames) (*search, error) {
 
 	from := r.query.Get("from")
 	s := &search{
-		request: r, backward: from == "" || from == "newest", next: positions{}, columns: chosen, fields: fields,
+		request: r, backward: from == "" || from == "newest", next: positions{}, columns: chosen,
 		Records: []recordView{}, Warnings: []string{},
 	}
 	spans, err := s.spans(from)
@@ -91,6 +89,9 @@ func (r *request) searchPage(fields fieldNames) (*search, error) {
 			return nil, errNoRead
 		} else if err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, operation.ErrorText(err)))
+			if r.query.Get("live") != "" && len(found) == 0 { // the tail's next request reads them, so they are not skipped
+				s.ends[p.Partition], p.To = p.From, p.From
+			}
 		}
 
 		s.setSortTimes(found)
@@ -116,13 +117,13 @@ func (r *request) searchPage(fields fieldNames) (*search, error) {
 	}
 
 	s.Scanned = s.scanner.Scanned
-	s.Cursor = s.next.String()
+	s.Cursor, s.Ends = s.next.String(), s.ends.String()
 	s.FilterNote = strings.Join(s.scanner.FilterWarnings(), " ")
-	s.UnknownFields = array(s.scanner.FieldWarnings())
+	s.UnknownFields = s.scanner.FieldWarnings()
 	return s, nil
 }
 
-// spans turns the query into offset ranges, and sets Ends.
+// spans turns the query into offset ranges, and sets ends.
 func (s *search) spans(from string) ([]*records.Span, error) {
 	at, errAt := s.integer("at")
 	cursor, errCursor := parsePositions(s.query.Get("cursor"))
@@ -155,8 +156,14 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 
 		position, resumed := cursor[id.partition]
 		if !ok || p.To == unknown {
-			if resumed { // a later page continues it
+			// A later page takes a partition that its cursor lacks for finished.
+			switch {
+			case resumed:
 				s.next[id.partition] = position
+			case len(cursor) == 0 && s.backward:
+				s.next[id.partition] = math.MaxInt64
+			case len(cursor) == 0:
+				s.next[id.partition] = 0
 			}
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d was not searched: its leader or remote store did not respond.", id.partition))
 			continue
@@ -168,17 +175,17 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 			continue
 		case resumed && s.backward:
 			p.To = min(p.To, position)
+		case from == "offset":
+			p.From = max(p.From, position, at)
 		case resumed:
 			p.From = max(p.From, position)
-		case from == "offset":
-			p.From = max(p.From, at)
 		}
 		if p.From < p.To {
 			spans = append(spans, p)
 		}
 	}
 
-	s.Ends = after.String()
+	s.ends = after
 	return spans, nil
 }
 
@@ -197,12 +204,11 @@ func (s *search) scan(p *records.Span) (found []recordView, err error) {
 // preview returns a record's row. Its columns come from the whole value, of which the row has only the beginning.
 func (s *search) preview(r records.Record) recordView {
 	row := viewRecord(r, previewBytes)
-	value := records.Readable(r.DecodedValue, r.Value)
-	if s.fields != nil {
-		s.fields.add("", records.ParseFields(value))
+	if s.query.Get("fields") != "" {
+		row.Fields = fieldsOf(r)
 	}
 
-	for i, field := range records.NewFields(s.columns...).In(value) {
+	for i, field := range records.NewColumns(s.columns...).InRecord(r) {
 		if row.Columns == nil {
 			row.Columns = map[string]*blob{}
 		}

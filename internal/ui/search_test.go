@@ -1,18 +1,26 @@
 package ui
 
 import (
+	"context"
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"net"
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"barnabas/barnabastest"
 	"barnabas/test/support/testseed"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Transaction markers leave gaps in the offsets, and the timestamps are unordered.
@@ -55,6 +63,50 @@ func TestPagesHoldEveryMatchOnceAndInOffsetOrder(t *testing.T) {
 	}
 }
 
+// Each broker leads one partition, which has no other replica. So the page after the kill cannot read it.
+func TestPagesHoldEveryRecordOnceAcrossTheDeathOfALeader(t *testing.T) {
+	const perPartition, victim = 2 * pageSize, 1
+	c := barnabastest.Start(t, barnabastest.WithBrokers(2))
+	s, k := serveCluster(t, c, kgo.UnknownTopicRetries(-1), kgo.MetadataMinAge(10*time.Millisecond))
+	_, err := kadm.NewClient(k).CreateTopic(t.Context(), 2, 1, nil, "t")
+	must(t, err)
+	var all []*kgo.Record
+	for i := range int32(2 * perPartition) {
+		all = append(all, &kgo.Record{Topic: "t", Partition: i % 2})
+	}
+	must(t, k.ProduceSync(t.Context(), all...).FirstErr())
+
+	for _, outage := range []struct {
+		from        string
+		page        int
+		firstOffset int
+	}{{"newest", 0, 0}, {"newest", 1, 0}, {"oldest", 0, 0}, {"offset&at=30", 0, 30}} {
+		seen := map[[2]int64]int{}
+		for n, cursor := 0, ""; n == 0 || cursor != ""; n++ {
+			if n == outage.page {
+				c.Kill(victim)
+			}
+			page := get[search](t, s, "records?name=t&from="+outage.from+"&cursor="+cursor)
+			if n == outage.page {
+				if len(page.Warnings) != 1 {
+					t.Errorf("%+v: warnings during the outage = %q, want one", outage, page.Warnings)
+				}
+				c.Restart(victim)
+			}
+
+			for _, r := range page.Records {
+				seen[[2]int64{int64(r.Partition), r.Offset}]++
+			}
+			cursor = page.Cursor
+		}
+
+		want := 2 * (perPartition - outage.firstOffset)
+		if most := slices.Max(slices.Collect(maps.Values(seen))); len(seen) != want || most != 1 {
+			t.Errorf("%+v: the pages have %d records, one of them %d times; want %d, each once", outage, len(seen), most, want)
+		}
+	}
+}
+
 func TestAStrayTimestampHidesNoRecordOfItsPartition(t *testing.T) {
 	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 2)))
 	now := time.Now()
@@ -86,6 +138,42 @@ func TestTailCountsWhatItSkips(t *testing.T) {
 		if shown := len(page.Records); shown != min(n, pageSize) || shown+int(page.Remaining) != n || page.Scanned > 4*pageSize {
 			t.Errorf("%d new records: %d shown, %d skipped, %d scanned", n, shown, page.Remaining, page.Scanned)
 		}
+	}
+}
+
+// fetchlessConn fails each Fetch request while isDown is set, as a leader does that has died since it listed its offsets.
+type fetchlessConn struct {
+	net.Conn
+	isDown *atomic.Bool
+}
+
+func (c fetchlessConn) Write(request []byte) (int, error) {
+	if c.isDown.Load() && kmsg.Key(binary.BigEndian.Uint16(request[4:])) == kmsg.Fetch {
+		return 0, errors.New("the leader has died")
+	}
+	return c.Conn.Write(request)
+}
+
+func TestTailGetsTheRecordsOfAFailedFetchWithItsNextRequest(t *testing.T) {
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 1)))
+	var isDown atomic.Bool
+	s.own.connector.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return fetchlessConn{c, &isDown}, nil
+	}
+	must(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}).FirstErr())
+
+	isDown.Store(true)
+	page := get[search](t, s, "records?name=t&live=1&after=0.1")
+	if len(page.Warnings) != 1 || page.Remaining != 0 {
+		t.Errorf("the failed page has the warnings %q and skips %d offsets, want one warning and 0", page.Warnings, page.Remaining)
+	}
+	isDown.Store(false)
+	if page = get[search](t, s, "records?name=t&live=1&after="+page.Ends); len(page.Records) != 1 {
+		t.Errorf("the next page has %d records, want 1", len(page.Records))
 	}
 }
 

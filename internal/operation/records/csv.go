@@ -35,9 +35,9 @@ type csvColumn struct {
 	found   bool    // whether any record has had the field
 }
 
-// WholeCSV returns a format with every part of a record, and some fields of its value.
+// WholeCSV returns a format with every part of a record, and some fields as [NewColumns] names them.
 func WholeCSV(fields []string) *CSV {
-	f := &CSV{inKey: NewFields(), inValue: NewFields(fields...)}
+	f := &CSV{inKey: NewFields(), inValue: NewColumns(fields...)}
 	for _, part := range recordParts {
 		if part == "value" {
 			f.addFields(fields)
@@ -107,7 +107,7 @@ func (f *CSV) Head() string {
 func (f *CSV) AppendRow(out []byte, r Record) ([]byte, error) {
 	start := len(out)
 	f.inKey.In(Readable(r.DecodedKey, r.Key))
-	f.inValue.In(Readable(r.DecodedValue, r.Value))
+	f.inValue.InRecord(r)
 
 	for i := range f.columns {
 		column := &f.columns[i]

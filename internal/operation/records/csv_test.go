@@ -39,6 +39,20 @@ func TestFieldsAreFoundByTheirPaths(t *testing.T) {
 	}
 }
 
+func TestAColumnTakesTheNamesOfAFilter(t *testing.T) {
+	record := Record{Record: &kgo.Record{
+		Key:   []byte(`{"Region":"eu","id":1}`),
+		Value: []byte(`{"N":1,"n":2,"Who":{"Name":"Zoë"},"key":{"id":3}}`),
+	}}
+	for name, want := range map[string]string{
+		"n": "2", "N": "1", "who.name": "Zoë", "value.n": "2", "VALUE.who.NAME": "Zoë", "key.region": "eu", "key.id": "3", "key.n": "", "region": "",
+	} {
+		if got := string(FieldText(NewColumns(name).InRecord(record)[0])); got != want {
+			t.Errorf("column %s = %q, want %q", name, got, want)
+		}
+	}
+}
+
 func TestChosenColumnsKeepOneMeaning(t *testing.T) {
 	for _, c := range []struct {
 		name, columns string

@@ -3,6 +3,7 @@ package records
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,11 +19,38 @@ type Fields struct {
 	paths   []string
 	found   [][]byte
 	decoder jackson.Decoder
+	// likeFilter is set by NewColumns.
+	likeFilter bool
 }
 
 // NewFields returns the search for some paths.
 func NewFields(paths ...string) *Fields {
 	return &Fields{paths: paths, found: make([][]byte, len(paths))}
+}
+
+// NewColumns is NewFields for the names that a filter takes. A name matches in any case, unless a field has its
+// exact spelling. For [Fields.InRecord], it may begin with "key." or "value.".
+func NewColumns(names ...string) *Fields {
+	f := NewFields(names...)
+	f.likeFilter = true
+	return f
+}
+
+// InRecord is In for a record's value. As in a filter, a field of the value comes before a prefix.
+func (f *Fields) InRecord(r Record) [][]byte {
+	value := Readable(r.DecodedValue, r.Value)
+	found := f.In(value)
+	for i, name := range f.paths {
+		prefix, path, _ := strings.Cut(name, ".")
+		switch {
+		case found[i] != nil || !f.likeFilter || path == "":
+		case strings.EqualFold(prefix, "key"):
+			found[i] = NewColumns(path).In(Readable(r.DecodedKey, r.Key))[0]
+		case strings.EqualFold(prefix, "value"):
+			found[i] = NewColumns(path).In(value)[0]
+		}
+	}
+	return found
 }
 
 // add returns the index of a further path.
@@ -59,7 +87,7 @@ func (f *Fields) In(document []byte) [][]byte {
 		case tree == nil:
 			tree = ParseFields(document)
 		}
-		if field, found := fieldAt(tree, path); found {
+		if field, found := f.fieldAt(tree, path); found {
 			f.found[i] = compactJSON(field)
 		}
 	}
@@ -72,7 +100,7 @@ func (f *Fields) readMembers() bool {
 		name := FieldText(f.decoder.Value())
 		value := f.decoder.Value()
 		for i, path := range f.paths {
-			if path == string(name) {
+			if path == string(name) || f.likeFilter && f.found[i] == nil && strings.EqualFold(path, string(name)) {
 				f.found[i] = value
 			}
 		}
@@ -106,19 +134,19 @@ func ParseFields(value []byte) (document any) {
 }
 
 // fieldAt returns the field at a path. For an array, it returns the fields of the elements that have it.
-func fieldAt(document any, path string) (field any, found bool) {
+func (f *Fields) fieldAt(document any, path string) (field any, found bool) {
 	switch document := document.(type) {
 	case []any:
 		var fields []any
 		for _, element := range document {
-			if field, found := fieldAt(element, path); found {
+			if field, found := f.fieldAt(element, path); found {
 				fields = append(fields, field)
 			}
 		}
 		return fields, len(fields) > 0
 
 	case map[string]any:
-		if field, found := document[path]; found {
+		if field, found := f.member(document, path); found {
 			return field, true
 		}
 		// A name may itself contain dots, as that of an Avro union's branch does.
@@ -126,9 +154,23 @@ func fieldAt(document any, path string) (field any, found bool) {
 			if path[i] != '.' {
 				continue
 			}
-			if field, found := fieldAt(document[path[:i]], path[i+1:]); found {
+			outer, _ := f.member(document, path[:i])
+			if field, found := f.fieldAt(outer, path[i+1:]); found {
 				return field, true
 			}
+		}
+	}
+	return nil, false
+}
+
+// member returns the member of an object that a name stands for.
+func (f *Fields) member(object map[string]any, name string) (field any, found bool) {
+	if field, found := object[name]; found || !f.likeFilter {
+		return field, found
+	}
+	for _, other := range slices.Sorted(maps.Keys(object)) {
+		if strings.EqualFold(other, name) {
+			return object[other], true
 		}
 	}
 	return nil, false

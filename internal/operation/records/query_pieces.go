@@ -19,6 +19,8 @@ type Plan struct {
 	Spans   []Span // in the order of reading
 	// Incomplete is set if the query lacks records that no span has either. The sink has been warned.
 	Incomplete bool
+	// FieldWarnings is [Search.FieldWarnings] for the last piece alone.
+	FieldWarnings []string
 }
 
 // Plan finds the offsets of a query without Offsets, Last, Follow and Resume. The sink gets only warnings.
@@ -55,6 +57,7 @@ func (q Query) RunPiece(ctx context.Context, client *kgo.Client, plan *Plan, dea
 
 	err := r.sendPiece(ctx, plan)
 	r.warnOfFilter()
+	plan.FieldWarnings = r.search.FieldWarnings()
 	unsearched := r.unsearched()
 	if unsearched != nil {
 		r.warnOnce("Matches may be missing, because %v.", unsearched)

@@ -41,6 +41,8 @@ type Search struct {
 	Deadline time.Time
 
 	Scanned int64
+	// isFiltered is set once a record has reached the filter.
+	isFiltered bool
 	// DecodeErr is set if the filter has rejected a record whose value it could not read.
 	DecodeErr error
 	// RegistryErr is set if the filter has rejected a record for whose schema the registry failed.
@@ -65,6 +67,7 @@ func (s *Search) selects(ctx context.Context, r *Record) bool {
 	if s.Decoder != nil {
 		s.Decoder.Decode(ctx, r)
 	}
+	s.isFiltered = s.Filter != nil
 	if s.Filter == nil || matches(s.Filter, r) {
 		return true
 	}
@@ -89,10 +92,12 @@ func (s *Search) FilterWarnings() (warnings []string) {
 }
 
 // FieldWarnings names the fields of the filter that no record has had. A later record can withdraw one.
-func (s *Search) FieldWarnings() (warnings []string) {
-	if s.Filter == nil {
+// The result is nil, not empty, while no record has reached the filter.
+func (s *Search) FieldWarnings() []string {
+	if !s.isFiltered {
 		return nil
 	}
+	warnings := []string{}
 	for _, field := range s.Filter.UnknownFields() {
 		warnings = append(warnings, fmt.Sprintf("None of the searched records has the field %q.", field))
 	}

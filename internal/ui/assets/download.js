@@ -12,6 +12,12 @@ const BUSY = 429;
 /** @type {(spans: DownloadStatus["spans"]) => number} */
 const offsetsIn = (spans) => spans.reduce((sum, [, from, to]) => sum + to - from, 0);
 
+/**
+ * A field is unknown only if it is so in each response whose filter saw a record.
+ * @type {(before: UnknownFields, next: UnknownFields) => UnknownFields}
+ */
+export const stillUnknown = (before, next) => next?.filter((note) => before?.includes(note) ?? true) ?? before;
+
 export class Download {
   #abort = new AbortController();
   /** @type {BlobPart[]} */
@@ -25,6 +31,8 @@ export class Download {
   offsets = { total: 0, left: 0 };
   /** @type {Set<string>} */
   warnings = new Set();
+  /** @type {UnknownFields} */
+  unknownFields = null;
   /** Why the present request is being repeated. */
   waiting = "";
   /** Why it has ended early. */
@@ -92,6 +100,7 @@ export class Download {
       this.records += piece.records;
       this.size += piece.data.size;
       this.offsets.left = offsetsIn(spans);
+      this.unknownFields = stillUnknown(this.unknownFields, piece.unknownFields);
       for (const warning of piece.warnings) this.warnings.add(warning);
     }
     return !incomplete;

@@ -48,10 +48,17 @@ export const paginate = (view, rows) => {
   return { rows: rows.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE), total: rows.length, page, pages, warning: null };
 };
 
+/**
+ * Without changes it leads nowhere, but stays a link. It would otherwise lose the focus on the last page.
+ * @type {(view: View, text: string, changes: Params | false, onclick?: () => void) => Tag}
+ */
+export const pageLink = (view, text, changes, onclick) =>
+  h("a.button", { href: view.href(changes || {}), "aria-disabled": !changes && "true", onclick }, text);
+
 /** @type {<T>(view: View, listing: Listing<T>, text: { noun: string, hint?: Content }, columns: Column<T>[]) => Tag} */
 export const pagedTable = (view, { rows, total, items, page, pages, warning }, { noun, hint }, columns) => {
   /** @type {(text: string, to: number) => Tag} */
-  const turn = (text, to) => h("a.button", { href: to >= 1 && to <= pages && view.href({ page: to }) }, text);
+  const turn = (text, to) => pageLink(view, text, to >= 1 && to <= pages && { page: to });
   const pager =
     pages > 1 &&
     inline(muted(`Page ${count(page)} of ${count(pages)}`), turn("Previous", page - 1), turn("Next", page + 1));

@@ -1,7 +1,10 @@
-// Fields of decoded values as columns of the records' table. The URL keeps them.
+// Fields of decoded records as columns of the records' table. The URL keeps them.
 import { h } from "../dom.js";
 import { inStoredOrder, preview } from "../payload.js";
-import { button, checkbox, inline, input, loaded, muted } from "../widgets.js";
+import { button, checkbox, inline, input, muted } from "../widgets.js";
+
+/** A person can type the name of any other field. */
+const MAX_OFFERED = 200;
 
 /** @type {(encoded: string) => string} */
 const decodeName = (encoded) => {
@@ -27,15 +30,24 @@ export const fieldColumns = (view) =>
   chosenFields(view).map((name) => ({
     title: inStoredOrder(name),
     style: "chosen",
-    cell: ({ columns = {} }) => {
-      const field = Object.hasOwn(columns, name) && columns[name];
+    cell: ({ columns = {}, key, value }) => {
+      const fields = { key, value, ...columns }; // as in the filter, a field of that name comes first
+      const field = Object.hasOwn(fields, name) && Reflect.get(fields, name);
       return field ? preview(field) : muted("–");
     },
   }));
 
-/** @type {(view: View, search: Params) => Tag} */
-export const columnPicker = (view, search) => {
+/**
+ * Offers the fields of the table's rows, which they may lack while the table loads.
+ * @type {(view: View, rows: KafkaRecord[], loading: boolean) => Tag}
+ */
+export const columnPicker = (view, rows, loading) => {
   const chosen = chosenFields(view);
+  const found = [...new Set(rows.flatMap(({ fields = [] }) => fields))].toSorted().slice(0, MAX_OFFERED);
+  const whyNone =
+    rows.length === 0 || loading
+      ? "The fields of the records appear here once the table has some."
+      : "The records in the table have no fields. Only JSON objects and records with a schema do.";
 
   /** @type {(name: string) => Tag} */
   const choice = (name) =>
@@ -54,10 +66,8 @@ export const columnPicker = (view, search) => {
   return h(
     "section.stack.panel",
     { "aria-label": "Columns" },
-    loaded(view.use("fields", search, { next: () => false }), (found) => [
-      found.length === 0 && muted("The values on this page have no fields: they are not JSON, and have no schema."),
-      h("div.inline.choices", {}, [...new Set([...found, ...chosen])].map(choice)),
-    ]),
+    found.length === 0 && muted(whyNone),
+    h("div.inline.choices", {}, [...new Set([...found, ...chosen])].map(choice)),
     h(
       "form.inline",
       { onsubmit },

@@ -3,9 +3,10 @@ import { downloadValue, problemOf } from "../api.js";
 import { onCluster, shellWord } from "../commands.js";
 import { toast } from "../dialog.js";
 import { h, withFields, withValue } from "../dom.js";
+import { stillUnknown } from "../download.js";
 import { bytes, count, plural, time } from "../format.js";
 import { keyPreview, payload, preview } from "../payload.js";
-import { table } from "../table.js";
+import { pageLink, table } from "../table.js";
 import {
   badge,
   bullets,
@@ -152,6 +153,11 @@ const detail = (view, topic) => {
     downloadValue(params, `${params.name}-${partition}-${offset}.bin`).catch((error) =>
       toast(problemOf(error).message),
     );
+  const close = () => {
+    const toggle = document.querySelector("a.toggle[aria-expanded=true]");
+    if (toggle instanceof HTMLElement) toggle.focus();
+    view.set({ record: "" });
+  };
   const resource = view.use(
     "record",
     { ...params, keys: view.param("keys"), values: view.param("values") },
@@ -183,7 +189,7 @@ const detail = (view, topic) => {
           copyWhole(record.key, "Copy key"),
           record.value && button("Download value", download),
           sendAgainButton(view, topic, record),
-          button("Close", () => view.set({ record: "" })),
+          button("Close", close),
         ),
       ),
     ),
@@ -238,6 +244,20 @@ const selectedPartitions = (view, topic) =>
  */
 const isEmpty = ({ start, end }) => end >= 0 && start === end;
 
+/**
+ * Reports whether the records that the URL's cursor led to have been deleted, in all of its partitions.
+ * @type {(view: View, starts: number[]) => boolean}
+ */
+const isCursorDeleted = (view, starts) =>
+  view
+    .param("cursor")
+    .split("_")
+    .every((position) => {
+      const [partition = NaN, offset = NaN] = position.split(".").map(Number);
+      const next = view.param("from") ? offset : offset - 1;
+      return next < (starts[partition] ?? -1);
+    });
+
 /** @type {(view: View, topic: Endpoints["topic"], conditions: boolean) => Tag} */
 const noRecords = (view, topic, conditions) => {
   if (view.param("live")) return empty("Waiting for records", "They appear here as they are produced.");
@@ -270,17 +290,19 @@ export const recordsTab = (view) => {
   let [scanned, searching] = [0, false];
   let [skipped, after] = [0, ""];
   let filterNote = "";
-  /** @type {string[] | undefined} */
-  let unknownFields;
+  /** @type {UnknownFields} */
+  let unknownFields = null;
+  // Both stay set, so that closing the columns does not restart the search, and the links keep the focus.
+  let [wantsFields, hasPages] = [false, false];
+  /** Changes when rows are deleted, which restarts the search. */
+  let deletedOffsets = 0;
+  let topicId = "";
 
-  /**
-   * A field is unknown only if it is so in each response that has searched a record.
-   * @type {(page: Endpoints["records"], first: boolean) => void}
-   */
+  /** @type {(page: Endpoints["records"], first: boolean) => void} */
   const keepNotes = (page, first) => {
-    if (first) [filterNote, unknownFields] = ["", undefined];
+    if (first) [filterNote, unknownFields] = ["", null];
     filterNote = page.filterNote || filterNote;
-    if (page.scanned > 0) unknownFields = page.unknownFields.filter((note) => unknownFields?.includes(note) ?? true);
+    unknownFields = stillUnknown(unknownFields, page.unknownFields);
   };
 
   /** @type {import("../view.js").Polling<Endpoints["records"]>} */
@@ -324,52 +346,96 @@ export const recordsTab = (view) => {
     return isFirstPage ? `${records} of ${count(scanned)} searched` : `The last ${matches}`;
   };
 
-  /** @type {(page: Endpoints["records"]) => Content} */
-  const progress = (page) => {
-    const { cursor } = page;
-    if (view.param("live"))
+  /**
+   * Follows a deletion by somebody else, or by retention.
+   * @param {Endpoints["topic"]} topic
+   */
+  const dropDeleted = ({ id, layout }) => {
+    const starts = layout.map(({ start }) => start);
+    const isRecreated = topicId !== "" && topicId !== id;
+    topicId = id;
+    const deleted = new Set(rows.filter((r) => isRecreated || r.offset < (starts[r.partition] ?? -1)).map(idOf));
+    if (deleted.size > 0) {
+      rows = rows.filter((r) => !deleted.has(idOf(r)));
+      deletedOffsets = starts.reduce((sum, start) => sum + start, 0);
+    }
+
+    // The URL must not change while the page is being drawn.
+    const startsAgain = view.param("cursor") && (isRecreated || isCursorDeleted(view, starts));
+    if (startsAgain) queueMicrotask(() => view.set({ cursor: "", record: "" }));
+    else if (deleted.has(view.param("record"))) queueMicrotask(() => view.set({ record: "" }));
+  };
+
+  /** @type {(cursor: string, busy: boolean) => Content} */
+  const pageLinks = (cursor, busy) => {
+    const shown = view.param("cursor");
+    hasPages ||= Boolean(shown || (cursor && !busy));
+    // After a page that could read nothing, the next one has the same URL.
+    const repeat = () => {
+      if (!busy && cursor && cursor === shown) view.refresh();
+    };
+    return (
+      hasPages && [
+        pageLink(view, "First page", shown !== "" && { cursor: "", record: "" }),
+        pageLink(
+          view,
+          view.param("from") ? "Newer" : "Older",
+          cursor !== "" && !busy && { cursor, record: "" },
+          repeat,
+        ),
+      ]
+    );
+  };
+
+  /** @type {(page: Endpoints["records"], loading: boolean) => Content} */
+  const progress = (page, loading) => {
+    if (view.param("live") && !loading)
       return inline(
         view.param("record") ? badge("plain", "Paused while a record is open") : badge("good", "Live"),
         skipped > 0 && muted(`${plural(skipped, "offset")} skipped to keep up`),
       );
+    const busy = loading || searching;
     return [
-      muted(tally(page)),
-      inline(
-        searching && badge("info", "Searching…"),
-        view.param("cursor") && h("a.button", { href: view.href({ cursor: "", record: "" }) }, "First page"),
-        cursor &&
-          !searching &&
-          h("a.button", { href: view.href({ cursor, record: "" }) }, view.param("from") ? "Newer" : "Older"),
-      ),
+      muted(!loading && tally(page)),
+      inline(busy && badge("info", "Searching…"), !view.param("live") && pageLinks(page.cursor, busy)),
     ];
   };
 
   return (topic) => {
+    dropDeleted(topic);
+    wantsFields ||= Boolean(view.param("pick"));
     // With the id, a topic that has been created again is another search.
     const whole = { ...Object.fromEntries(SEARCH.map((name) => [name, view.param(name)])), topicId: topic.id };
-    const params = { ...whole, cursor: view.param("cursor"), live: view.param("live") };
+    const params = { ...whole, cursor: view.param("cursor"), live: view.param("live"), fields: wantsFields ? 1 : "" };
     // A search does not poll, so it begins again when its partitions get their first records or lose their last.
+    const contents = selectedPartitions(view, topic).every(isEmpty) ? "none" : deletedOffsets;
     const resource = params.live
       ? view.use("records", params, tail)
-      : view.use("records", { ...params, empty: selectedPartitions(view, topic).every(isEmpty) ? 1 : "" }, search);
+      : view.use("records", { ...params, contents }, search);
     const notes = resource.loading ? [] : [filterNote, ...((!searching && unknownFields) || [])].filter(Boolean);
     const open = view.param("record");
     return card(
       "",
       controls(view, topic.partitions),
-      view.param("pick") && columnPicker(view, { ...params, columns: "", live: "" }),
+      view.param("pick") && columnPicker(view, rows, resource.loading),
       view.param("export") ? exportPanel(view, whole) : downloadStatus(view, whole),
       loaded(resource, (page) =>
         h(
           "div",
           {},
-          page.warnings.length > 0 && notice("warn", "Some partitions could not be read", bullets(page.warnings)),
+          page.warnings.length > 0 &&
+            notice(
+              "warn",
+              "Some partitions could not be read",
+              bullets(page.warnings),
+              !params.live && page.cursor && "The next page tries them again.",
+            ),
           notes.length > 0 && notice("warn", "The filter may miss records", bullets(notes)),
-          h("footer", {}, resource.loading ? badge("info", "Searching…") : progress(page)),
+          h("footer", {}, progress(page, resource.loading)),
           open && !rows.some((r) => idOf(r) === open) && h("div.padded", {}, detail(view, topic)),
           rows.length > 0
             ? recordTable(view, topic, rows)
-            : !searching && !resource.loading && noRecords(view, topic, page.conditions),
+            : !searching && !resource.loading && page.warnings.length === 0 && noRecords(view, topic, page.conditions),
         ),
       ),
     );

@@ -57,6 +57,28 @@ const beforeSecondPiece = (change) =>
     await route.continue();
   });
 
+/**
+ * Returns the names of the rows, once the search that `turn` starts has filled its page.
+ * @param {() => Promise<unknown>} turn
+ */
+const rowsAfter = async (turn) => {
+  await Promise.all([page.waitForRequest(/api\/records\?/), turn()]);
+  await page.locator("footer", { hasText: "Searching…" }).waitFor({ state: "detached" });
+  return page.locator("a.toggle").evaluateAll((toggles) => toggles.map(({ ariaLabel }) => String(ariaLabel)));
+};
+
+/**
+ * Follows Older to the last page of a search, and returns the names of all rows, sorted.
+ * @type {(search: string, afterFirstPage?: () => void) => Promise<string[]>}
+ */
+const rowsOfAllPages = async (search, afterFirstPage) => {
+  const older = page.getByRole("link", { name: "Older" });
+  const rows = await rowsAfter(() => open(search));
+  afterFirstPage?.();
+  while (await older.isEnabled()) rows.push(...(await rowsAfter(() => older.press("Enter"))));
+  return rows.toSorted();
+};
+
 export const downloadGenerated = () =>
   step("JSON Lines is what the printed command gives, and CSV has the same records", async () => {
     const time = Number(setting("EPOCH")) + 20 * 60_000;
@@ -149,10 +171,21 @@ export const downloadThroughFailures = async () => {
     assert.match(printed, /"late"/);
   });
 
-  await step("a download goes on when the leader of its remaining records dies", async () => {
+  await step("a download and a search go on when the leader of their remaining records dies", async () => {
     assert.match(command("topics --describe --topic shop.events"), /Partition: 3\s+Leader: 3/);
-    await beforeSecondPiece(() => process.kill(Number(setting("NODE_3_PID")), "SIGKILL"));
-    const file = await download();
+    const search = "topic?name=shop.events&export=1&filter=amount < 30";
+    const matches = await rowsOfAllPages(search);
+    assert.ok(matches.length > 100, `the search has ${matches.length} matches, too few for three pages`);
+
+    await openSearch("shop.events");
+    const killed = Promise.withResolvers();
+    await beforeSecondPiece(() => killed.promise);
+    const downloaded = download();
+    await see(".download", "Downloading", /MiB/);
+    const kill = () => killed.resolve(process.kill(Number(setting("NODE_3_PID")), "SIGKILL"));
+    assert.deepEqual(await rowsOfAllPages(search, kill), matches);
+
+    const file = await downloaded;
     assert.equal(file.name, "shop.events.jsonl");
     assertSameLines(file.text, printed, "the file");
     assert.match(command("topics --describe --topic shop.events"), /Partition: 3\s+Leader: [12]/);

@@ -75,6 +75,10 @@ export const press = (name) =>
 /** @param {string} label */
 export const field = (label) => page.getByLabel(label, { exact: true }).last();
 
+/** Returns the name of the element that has the focus. */
+export const focused = () =>
+  page.evaluate(() => document.activeElement?.ariaLabel ?? document.activeElement?.textContent?.slice(0, 80));
+
 /** @type {(line: string, input?: string) => string} */
 export const barnabas = (line, input) =>
   execFileSync(setting("BARNABAS"), line.split(" "), { input, encoding: "utf8" });
