@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
@@ -38,6 +39,9 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 		}
 		if in.resource() == "" {
 			return nil, invalid("The name is missing.")
+		}
+		if err := checkLengths(in.resource()); err != nil {
+			return nil, err
 		}
 		unanswered := r.identity.unanswered.count.Load()
 		var outcome O
@@ -107,10 +111,11 @@ type topicCreation struct {
 	Partitions *int32 // nil is the broker's default
 	Replicas   *int16
 	Configs    map[string]*string
+	unitsConfirmation
 }
 
 func createTopic(r *request, in topicCreation) (string, error) {
-	overrides := map[string]string{}
+	typed, overrides := map[string]string{}, map[string]string{}
 	for key, text := range in.Configs {
 		if text == nil {
 			continue
@@ -120,7 +125,10 @@ func createTopic(r *request, in topicCreation) (string, error) {
 			return "", err
 		}
 		in.Configs[key] = &value
-		overrides[key] = value
+		typed[key], overrides[key] = strings.TrimSpace(*text), value
+	}
+	if err := in.checkUnits(typed); err != nil {
+		return "", err
 	}
 
 	spec := topics.Spec{
@@ -185,6 +193,7 @@ type newRecord struct {
 	// A key or a value is JSON to encode if the topic has a schema for it, unless it is raw.
 	RawKey, RawValue         bool
 	KeyMessage, ValueMessage string // of Protobuf; empty is the first
+	KeySchema, ValueSchema   *previewed[string]
 }
 
 func produce(r *request, in newRecord) (string, error) {
@@ -193,10 +202,10 @@ func produce(r *request, in newRecord) (string, error) {
 		return "", err
 	}
 	if !in.RawKey {
-		in.Key, err = r.encode(t, "key", in.Key, in.KeyMessage)
+		in.Key, err = r.encode(t, "key", in.Key, in.KeyMessage, in.KeySchema)
 	}
 	if !in.RawValue && err == nil {
-		in.Value, err = r.encode(t, "value", in.Value, in.ValueMessage)
+		in.Value, err = r.encode(t, "value", in.Value, in.ValueMessage, in.ValueSchema)
 	}
 	if err != nil {
 		return "", unsent(err)

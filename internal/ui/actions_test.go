@@ -9,6 +9,8 @@ import (
 
 	"barnabas/barnabastest"
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/wire"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,6 +37,8 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 		{"grow-topic", `{"name":"t","confirm":"t","partitions":1}`, "already has 1"},
 		{"create-topic", `{"name":"t"}`, "already exists"},
 		{"alter-config", `{"kind":"topic","name":"t","key":"retention.ms","value":"1"}`, "to confirm"},
+		{"alter-config", `{"kind":"topic","name":"t","confirm":"t","key":"retention.ms","value":" 7"}`, "is in milliseconds"},
+		{"create-topic", `{"name":"new","configs":{"retention.bytes":"10"}}`, "is in bytes"},
 		{"alter-config", `{"kind":"topic","name":"t","key":"segment.ms","value":"soon"}`, "segment.ms"},
 		{"produce", `{"name":"t","partiton":0}`, "unknown field"},
 		{"produce", `{"name":"t","partition":1}`, "partitions 0 to 0"},
@@ -95,5 +99,24 @@ func TestADeletionThatTheBackupRejectsCanGoAheadWithoutIt(t *testing.T) {
 			post(t, s, action, body+"}", http.StatusFailedDependency, "unmounted")
 			post(t, s, action, body+`,"withoutBackup":true}`, http.StatusOK, "Deleted")
 		})
+	}
+}
+
+func TestANameThatNoRequestCanCarryIsABadRequest(t *testing.T) {
+	s := serve(t, Options{Bootstrap: "127.0.0.1:" + real.FreePort(t), AllowWrites: true})
+	for path, body := range map[string]string{
+		"topic?name=LONG":              "",
+		"group?kind=kafka&name=LONG":   "",
+		"queue-plan?name=q&topic=LONG": "",
+		"create-topic":                 `{"name":"LONG"}`,
+		"create-acl":                   `{"principal":"User:LONG","resource":"t"}`,
+		"alter-user":                   `{"name":"LONG","password":"secret","create":true}`,
+		"alter-config":                 `{"kind":"topic","name":"t","key":"segment.ms","value":"LONG"}`,
+	} {
+		lengthen := strings.NewReplacer("LONG", strings.Repeat("x", wire.MaxString+1)).Replace
+		response, got := call(t, s, "api/"+lengthen(path), lengthen(body))
+		if response.StatusCode != http.StatusBadRequest || !strings.Contains(got, "at most 32767 bytes") {
+			t.Errorf("%s %s = %s %.200s, want 400 with the limit", path, body, response.Status, got)
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/operation/inspect"
 	"barnabas/internal/operation/moves"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -50,6 +51,9 @@ type movesRequest struct {
 	Action    string
 	Factor    int
 	Previewed string // the scope of its preview
+	// PreviewedMoves is how many moves the preview had. Which replicas move depends on sizes, so on a busy
+	// cluster no two plans have the same list.
+	PreviewedMoves *int
 }
 
 // scope returns a text that changes with what the moves are chosen from: the topic and its partitions, or
@@ -101,6 +105,8 @@ func (in movesRequest) plan(r *request) (mover.Intent, *balance.Plan, error) {
 	return intent, plan, balanceError(err)
 }
 
+func countMoves(plan *balance.Plan) int { return len(plan.Moves) + len(plan.LogMoves) }
+
 func getMovesPlan(r *request) (any, error) {
 	factor, _ := strconv.Atoi(r.query.Get("factor")) // 0 is rejected where it matters
 	in := movesRequest{Name: r.query.Get("name"), Action: r.query.Get("action"), Factor: factor}
@@ -110,17 +116,20 @@ func getMovesPlan(r *request) (any, error) {
 		return nil, err
 	}
 	return map[string]any{"moves": firstMoves(plan.Moves), "logMoves": firstMoves(plan.LogMoves), "blocked": firstMoves(plan.Blocked),
-		"total": len(plan.Moves) + len(plan.LogMoves), "bytes": plan.Bytes, "previewed": scope}, nil
+		"total": countMoves(plan), "bytes": plan.Bytes, "previewed": scope}, nil
 }
 
 func startMoves(r *request, in movesRequest) (string, error) {
-	intent, _, err := in.plan(r)
+	intent, plan, err := in.plan(r)
 	scope, errScope := in.scope(r)
 	if err := cmp.Or(in.confirmed(), err, errScope); err != nil {
 		return "", unsent(err)
 	}
 	if in.Previewed != "" && in.Previewed != scope {
 		return "", changedSincePreview("The brokers or the topic have changed")
+	}
+	if total := countMoves(plan); in.PreviewedMoves != nil && total > *in.PreviewedMoves {
+		return "", changedSincePreview("The plan has grown from %d to %s", *in.PreviewedMoves, prose.Count(total, "move"))
 	}
 	return "The controller has started the moves.", r.submit(intent, in.arguments()...)
 }

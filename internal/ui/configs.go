@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -87,6 +88,9 @@ func deniesConfigs(t topicMetadata) bool {
 // convertUnit turns a value such as 7d into the number that brokers take, as the commands do. The
 // kind is "topic", "group" or "broker".
 func convertUnit(kind, key, text string) (string, error) {
+	if err := checkLengths(key, text); err != nil {
+		return "", err
+	}
 	value, err := units.Convert(units.FindDefinition(kind+"s", key), strings.TrimSpace(text))
 	if err != nil {
 		return "", invalid("%s=%s %v.", key, text, err)
@@ -94,8 +98,21 @@ func convertUnit(kind, key, text string) (string, error) {
 	return value, nil
 }
 
+// unitsConfirmation is set once the person has confirmed a number that looks like a mistake.
+type unitsConfirmation struct{ UnitsConfirmed bool }
+
+// checkUnits asks about the values of which the commands warn, as they were typed. The page knows the question by its status.
+func (c unitsConfirmation) checkUnits(typed map[string]string) error {
+	warnings := topics.SuspectUnits(typed)
+	if c.UnitsConfirmed || len(warnings) == 0 {
+		return nil
+	}
+	return &problem{http.StatusPreconditionRequired, strings.Join(warnings, " "), "For another unit, write it out, as in 7d or 10GiB."}
+}
+
 type configChange struct {
 	topicTarget
+	unitsConfirmation
 	Kind, Key string
 	Value     *string // nil removes the override
 	Override  *previewed[string]
@@ -148,7 +165,7 @@ func alterConfig(r *request, in configChange) (string, error) {
 	change := configs.Change{Remove: []string{in.Key}}
 	if in.Value != nil {
 		value, err := convertUnit(in.Kind, in.Key, *in.Value)
-		if err != nil {
+		if err := cmp.Or(err, in.checkUnits(map[string]string{in.Key: strings.TrimSpace(*in.Value)})); err != nil {
 			return "", err
 		}
 		change = configs.Change{Set: map[string]string{in.Key: value}}

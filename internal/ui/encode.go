@@ -1,8 +1,10 @@
 package ui
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
@@ -14,6 +16,7 @@ type producingSchema struct {
 	Origin   string   `json:"origin"`
 	Text     *blob    `json:"text"`
 	Messages []string `json:"messages"` // of Protobuf
+	Digest   string   `json:"digest"`   // of the whole text
 
 	schema *schema.Schema
 }
@@ -53,8 +56,9 @@ func (r *request) producingSchema(t topicMetadata, side string) (*producingSchem
 	if s == nil {
 		return nil, nil
 	}
-	return &producingSchema{s.Format().Title(), origin, viewBytes([]byte(s.Text()), detailBytes), array(s.Messages()),
-		s}, nil
+	text := []byte(s.Text())
+	digest := fmt.Sprintf("%s %x", s.Format(), sha256.Sum256(text))
+	return &producingSchema{s.Format().Title(), origin, viewBytes(text, detailBytes), array(s.Messages()), digest, s}, nil
 }
 
 func unknownSchema(side string, err error) error {
@@ -102,14 +106,26 @@ func getTopicSchemas(r *request) (any, error) {
 }
 
 // encode converts JSON with the topic's schema, if it has one. message selects one of Protobuf.
-func (r *request) encode(t topicMetadata, side string, text []byte, message string) (data []byte, err error) {
+// shown is the digest of the schema that the dialog has shown, if there was a dialog.
+func (r *request) encode(t topicMetadata, side string, text []byte, message string, shown *previewed[string]) (data []byte, err error) {
 	if text == nil {
 		return nil, nil
 	}
 	p, err := r.producingSchema(t, side)
-	if p == nil {
-		return text, err
+	if err != nil {
+		return nil, err
 	}
+	var digest *string
+	if p != nil {
+		digest = &p.Digest
+	}
+	if shown != nil && shown.differsFrom(digest) {
+		return nil, &problem{http.StatusConflict, "The schema of the " + side + " has changed since the preview.", "Check the record against the new one."}
+	}
+	if p == nil {
+		return text, nil
+	}
+
 	s := p.schema
 	if message != "" {
 		if s, err = s.WithMessage(message); err != nil {

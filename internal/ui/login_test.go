@@ -73,7 +73,7 @@ func TestAPersonGetsNoneOfTheUIsCredentials(t *testing.T) {
 	}
 }
 
-func TestASessionEndsWithItsPassword(t *testing.T) {
+func TestASessionEndsWithItsLifetimeOrItsPassword(t *testing.T) {
 	plain := "127.0.0.1:" + real.FreePort(t)
 	sasl := "127.0.0.1:" + real.FreePort(t)
 	barnabastest.Start(t,
@@ -114,6 +114,21 @@ func TestASessionEndsWithItsPassword(t *testing.T) {
 			t.Errorf("%+v: response = %s %s, want status %d", c, response.Status, body, c.status)
 		}
 	}
+
+	// The next request finds that the session's lifetime is over. Its client must not outlive it.
+	expiring, err := s.openSession(t.Context(), "alice", "secret")
+	must(t, err)
+	get[listing[topicRow]](t, s, "topics", "Authorization: Bearer "+expiring)
+	expired := s.sessions.find("Bearer " + expiring)
+	s.sessions.mu.Lock()
+	expired.ends = time.Now()
+	s.sessions.mu.Unlock()
+	real.Until(t, time.Minute, "the expired session is rejected, and its client is closed", func() bool {
+		response, body := call(t, s, "api/topics", "", "Authorization: Bearer "+expiring)
+		isClosed := expired.kafka.Use(func(*kgo.Client) error { return nil }) != nil
+		return response.StatusCode == http.StatusUnauthorized && strings.Contains(body, "session has ended") && isClosed
+	})
+	get[listing[topicRow]](t, s, "topics", header) // the user's other session goes on
 
 	writer, err := s.openSession(t.Context(), "alice", "secret")
 	must(t, err)

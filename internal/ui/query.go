@@ -2,9 +2,12 @@ package ui
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/protocol/wire"
 )
 
 const pageSize = 50
@@ -20,6 +23,27 @@ func (r *request) integer(name string) (int64, error) {
 		return 0, invalid("%s=%s: expected a non-negative integer.", name, text)
 	}
 	return n, nil
+}
+
+// checkLengths rejects what no Kafka request can carry. A broker would close the connection, which looks like a fault of the network.
+func checkLengths(texts ...string) error {
+	for _, text := range texts {
+		if len(text) > wire.MaxString {
+			return invalid("%.20q… is too long. Kafka takes names and values of at most %d bytes.", text, wire.MaxString)
+		}
+	}
+	return nil
+}
+
+// checkQueryLengths leaves out the parameters that can rightly be longer, and that are not sent to a broker.
+func checkQueryLengths(query url.Values) error {
+	for name, values := range query {
+		staysHere := slices.Contains([]string{"cursor", "after", "filter", "columns"}, name)
+		if err := checkLengths(values...); err != nil && !staysHere {
+			return err
+		}
+	}
+	return nil
 }
 
 // matches reports whether a name contains the search text, ignoring case. A text in double quotes is the whole name.

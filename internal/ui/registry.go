@@ -22,8 +22,8 @@ const (
 	registryMissingFor = 5 * time.Second
 )
 
-// ownRegistryTimeout is about how long a broker may be silent. The Watch does not see its registry's connections.
-const ownRegistryTimeout = 10 * time.Second
+// registryTimeout is about how long a broker may be silent. The Watch does not see a registry's connections.
+const registryTimeout = 10 * time.Second
 
 // foundRegistry is the cluster's own registry. Holding busy guards the other fields.
 type foundRegistry struct {
@@ -79,17 +79,14 @@ func (r *request) registryClient() (*sr.Client, error) {
 	return registry.Client(), nil
 }
 
-// fromRegistry keeps a page from waiting for the registry of a broker that hangs.
+// fromRegistry keeps a page from waiting for a registry that hangs.
 func fromRegistry(handle handler) handler {
 	return func(r *request) (any, error) {
 		if _, err := r.registryClient(); err != nil { // the search has its own time
 			return nil, err
 		}
-		if r.identity.registry != nil {
-			return handle(r)
-		}
 
-		ctx, cancel := context.WithTimeout(r.ctx, ownRegistryTimeout+clientconn.NetworkTime(r.kafka))
+		ctx, cancel := context.WithTimeout(r.ctx, registryTimeout+clientconn.NetworkTime(r.kafka))
 		defer cancel()
 		bounded := *r
 		bounded.ctx = ctx

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"barnabas/internal/schema"
@@ -121,6 +122,7 @@ func getSubject(r *request) (any, error) {
 // draftReport is what a person sees before a registration.
 type draftReport struct {
 	Compatible bool         `json:"compatible"`
+	Invalid    bool         `json:"invalid"` // by itself, whatever the earlier versions are
 	Reasons    []string     `json:"reasons"`
 	Latest     *versionView `json:"latest"` // nil for a new subject
 	Same       int          `json:"same"`   // the version that already has the schema, or 0
@@ -158,6 +160,11 @@ func checkSchema(r *request) (any, error) {
 	report.Compatible, report.Reasons = result.Is, array(result.Messages)
 	for i, reason := range report.Reasons {
 		report.Reasons[i] = withoutRequests(reason)
+	}
+	if !result.Is { // only without the reasons does a registry tell the two kinds of rejection apart
+		_, err := client.CheckCompatibility(r.ctx, in.Name, allVersions, in.schema())
+		response, responded := errors.AsType[*sr.ResponseError](err)
+		report.Invalid = responded && response.ErrorCode == sr.ErrInvalidSchema.Code
 	}
 
 	if same, err := client.LookupSchema(r.ctx, in.Name, in.schema()); err == nil {

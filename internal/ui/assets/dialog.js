@@ -5,6 +5,7 @@ import { failureNotice, mayHaveChanged } from "./results.js";
 import { button, input, muted, notice } from "./widgets.js";
 
 const TOAST_MS = 6000;
+const SAVED_TOAST = "barnabas.toast";
 
 /** @param {string} message */
 export const toast = (message) => {
@@ -12,6 +13,33 @@ export const toast = (message) => {
   element.textContent = message;
   document.querySelector("#toast")?.replaceChildren(element);
   setTimeout(() => element.remove(), TOAST_MS);
+};
+
+/**
+ * What has yet to report its result.
+ * @type {Promise<unknown>}
+ */
+let unreported = Promise.resolve();
+
+/** @type {(work: Promise<void>) => Promise<void>} */
+export const holdReload = (work) => {
+  unreported = Promise.allSettled([unreported, work]);
+  return work;
+};
+
+/**
+ * Waits for the changes and downloads that are running, and keeps their toast for after the reload that ends a session.
+ * A change may itself end the session, as that of one's own password does.
+ */
+export const saveToast = async () => {
+  await unreported;
+  sessionStorage.setItem(SAVED_TOAST, document.querySelector("#toast")?.textContent ?? "");
+};
+
+export const restoreToast = () => {
+  const saved = sessionStorage.getItem(SAVED_TOAST);
+  sessionStorage.removeItem(SAVED_TOAST);
+  if (saved) toast(saved);
 };
 
 /**
@@ -43,14 +71,28 @@ const ignoreSecondClick = (event) => {
 };
 addEventListener("click", ignoreSecondClick, { capture: true });
 
-/** @type {(view: View, form: Form) => HTMLDialogElement} */
-export const openDialog = (view, form) => {
+/**
+ * `back` shows the previous step again.
+ * @type {(view: View, form: Form, back?: () => void) => HTMLDialogElement}
+ */
+export const openDialog = (view, form, back) => {
   const dialog = document.createElement("dialog");
   const onlyReads = form.action === "Preview";
   /** @type {{ field: import("./dom.js").Fields, busy?: boolean, problem?: Problem }} */
   const state = { field: () => "" };
 
   const show = () => document.body.appendChild(dialog).showModal();
+
+  /** The closed dialog has kept what was typed into it. */
+  const resume = () => {
+    draw({ busy: false });
+    show();
+  };
+
+  const goBack = () => {
+    dialog.close();
+    back?.();
+  };
 
   /** @param {import("./dom.js").Fields} field */
   const submit = async (field) => {
@@ -66,7 +108,7 @@ export const openDialog = (view, form) => {
         toast(result.message);
         view.refresh();
       } else {
-        openDialog(view, result);
+        openDialog(view, result, form.body && resume);
       }
     } catch (error) {
       if (onlyReads && !dialog.open) return;
@@ -99,7 +141,7 @@ export const openDialog = (view, form) => {
       h(
         "form.stack",
         {
-          onsubmit: withFields(submit),
+          onsubmit: withFields((fields) => void (onlyReads ? submit(fields) : holdReload(submit(fields)))),
           oninput: withFields(edit),
           "aria-busy": String(Boolean(busy)),
         },
@@ -112,6 +154,7 @@ export const openDialog = (view, form) => {
           "div.inline.end",
           {},
           button(hasEnded || (busy && !onlyReads) ? "Close" : "Cancel", () => dialog.close(), "close"),
+          back && !hasEnded && !busy && button("Back", goBack),
           !hasEnded && h(confirm ? "button.destructive" : "button.primary", { disabled }, action),
         ),
       ),

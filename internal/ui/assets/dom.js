@@ -64,6 +64,23 @@ export const render = (parent, content) => {
   for (const node of nodes.slice(children.length)) node.remove();
 };
 
+/**
+ * Is `render`, and gives the focus of an element that goes to the nearest one around it that stays. The focus would
+ * otherwise fall to the document, where the keyboard and a screen reader start again.
+ * @type {typeof render}
+ */
+export const renderKeepingFocus = (parent, content) => {
+  /** @type {Element[]} */
+  const around = [];
+  for (let at = document.activeElement; at && parent.contains(at); at = at.parentElement) around.push(at);
+  render(parent, content);
+
+  const nearest = around.find((element) => element.isConnected);
+  if (nearest === around[0] || !(nearest instanceof HTMLElement)) return;
+  if (nearest.tabIndex < 0) nearest.tabIndex = -1;
+  nearest.focus({ preventScroll: true });
+};
+
 /** @type {(handle: (value: string) => void) => (event: { target: HTMLInputElement }) => void} */
 export const withValue = (handle) => (event) => handle(event.target.value);
 

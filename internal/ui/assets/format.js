@@ -17,6 +17,7 @@ export const bytes = (n = -1) => {
 
 /** @type {(ms: number) => string} */
 export const duration = (ms) => {
+  if (ms >= 1 && ms < 1000) return `${Math.floor(ms)} ms`;
   const [unit, size] = Object.entries({ d: 864e5, h: 36e5, min: 6e4 }).find(([, length]) => ms >= length) ?? [
     "s",
     1000,

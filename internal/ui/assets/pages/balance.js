@@ -66,7 +66,13 @@ const preview = async (title, request) => {
       rows.length < plan.total && muted(`And ${count(plan.total - rows.length)} more.`),
       plan.total > 0 && muted("The controller plans again as it goes, so it may choose other replicas."),
     ],
-    submit: (field) => post("start-moves", { ...request, previewed: plan.previewed, confirm: field("confirm") }),
+    submit: (field) =>
+      post("start-moves", {
+        ...request,
+        previewed: plan.previewed,
+        previewedMoves: plan.total,
+        confirm: field("confirm"),
+      }),
   };
 };
 

@@ -1,5 +1,4 @@
 // The configuration of a topic or a broker.
-import { post } from "../api.js";
 import { commandLine } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
@@ -8,6 +7,7 @@ import { harmPreview } from "../harm.js";
 import { denied, guard, withheld } from "../rights.js";
 import { pagedTable, paginate } from "../table.js";
 import { badge, card, checkbox, code, inline, input, loaded, muted, notice, searchBox, toolbar } from "../widgets.js";
+import { postConfigs } from "./topic-actions.js";
 
 const VALIDATION_OFF = "The settings of schema validation need schema.validation.enable=true on the brokers.";
 
@@ -73,7 +73,7 @@ const edit = (view, kind, config, topicId) => {
       ),
     ],
     submit: (field) =>
-      post("alter-config", {
+      postConfigs("alter-config", {
         kind,
         name,
         topicId,

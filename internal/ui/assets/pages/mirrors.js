@@ -28,6 +28,13 @@ const TONES = { mirroring: "good", finished: "plain", stopped: "bad" };
 /** @type {(state: string) => Tag} */
 const stateBadge = (state) => badge(TONES[state] ?? "warn", words(state.toUpperCase()));
 
+const SEARCH_INTERVAL_MS = 60_000;
+
+/** @type {(frame: View) => boolean} */
+export const hasMirrors = (frame) =>
+  frame.use("has-mirrors", {}, { interval: SEARCH_INTERVAL_MS, next: ({ found }) => !found && {} }).data?.found ??
+  false;
+
 /** @type {Page} */
 export const mirrorsPage = (view) => () => [
   heading("Mirrors", "Cluster"),

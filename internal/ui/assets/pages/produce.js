@@ -59,9 +59,22 @@ const schemaOf = (side, schema, used) => {
 /** @type {(topic: Topic) => Promise<import("../dialog.js").Form>} */
 const produceForm = async ({ name, id, partitions }) => {
   let failure = "";
-  const schemas = await get("topic-schemas", { name }).catch((error) => {
-    failure = problemOf(error).message;
-  });
+  const readSchemas = () => {
+    failure = "";
+    return get("topic-schemas", { name }).catch((error) => {
+      failure = problemOf(error).message;
+    });
+  };
+  let schemas = await readSchemas();
+
+  /**
+   * Shows a schema that has changed, beside the record that was typed.
+   * @param {unknown} error
+   */
+  const askAgain = async (error) => {
+    if (problemOf(error).status === 409) schemas = await readSchemas();
+    throw error;
+  };
   return {
     title: `Produce to ${name}`,
     action: "Produce",
@@ -110,8 +123,10 @@ const produceForm = async ({ name, id, partitions }) => {
         rawValue: RAW.has(field("format")),
         keyMessage: field("KeyMessage"),
         valueMessage: field("ValueMessage"),
+        keySchema: { value: schemas?.key?.digest },
+        valueSchema: { value: schemas?.value?.digest },
         headers: parsePairs(field("headers")).map(([key, value]) => ({ key, value: toBase64(value) })),
-      }),
+      }).catch(askAgain),
   };
 };
 

@@ -1,5 +1,5 @@
 // Exporting a search: as a file, or with a command.
-import { toast } from "../dialog.js";
+import { holdReload, toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { Download } from "../download.js";
 import { holds } from "../facts.js";
@@ -28,8 +28,7 @@ const start = async (view, search, format) => {
   const download = new Download(search, format, view.redraw);
   downloads.set(download.topic, download);
   view.redraw();
-  await download.run();
-  toast(summary(download)); // the person may be on another page by now
+  await holdReload(download.run().then(() => toast(summary(download)))); // the person may be on another page by now
 };
 
 /**
@@ -41,12 +40,19 @@ export const downloadStatus = (view, search) => {
   const download = downloads.get(topic);
   if (!download) return false;
 
-  const { state, records, size, offsets, waiting, stopped, warnings } = download;
+  const { state, records, size, offsets, waiting, stopped, warnings, unknownFields } = download;
   const running = state === "running";
   if (!holds(download, JSON.stringify(search)) && !running) return false;
 
   /** @type {Record<typeof state, Tone>} */
-  const tones = { running: "info", complete: "good", partial: "warn", failed: "bad", canceled: "plain" };
+  const tones = {
+    running: "info",
+    complete: unknownFields?.length ? "warn" : "good",
+    partial: "warn",
+    failed: "bad",
+    canceled: "plain",
+  };
+  const notes = [stopped, ...warnings, ...((!running && unknownFields) || [])].filter(Boolean);
   const dismiss = () => {
     downloads.delete(topic);
     view.redraw();
@@ -62,7 +68,7 @@ export const downloadStatus = (view, search) => {
         {},
         running && bar(offsets.total - offsets.left, offsets.total, "Progress of the download"),
         running && muted([`${plural(records, "record")}, ${bytes(size)}. `, waiting && `Trying again: ${waiting}`]),
-        state !== "canceled" && (stopped || warnings.size > 0) && bullets([stopped, ...warnings].filter(Boolean)),
+        state !== "canceled" && notes.length > 0 && bullets(notes),
         inline(running ? button("Cancel", () => download.cancel()) : button("Dismiss", dismiss)),
       ),
     ),

@@ -30,11 +30,12 @@ const EXTENSIONS = new Map([
 export const readable = ({ text }) => inStoredOrder(indented(text));
 
 /** @type {(draft: SchemaDraft, report: DraftReport) => Content} */
-const describe = (draft, { compatible, reasons, latest, same }) => {
+const describe = (draft, { compatible, invalid, reasons, latest, same }) => {
   const changes = latest && [
     h("h3", {}, `Your changes from version ${latest.version}`),
     diff(readable(latest), readable(draft)),
   ];
+  if (invalid) return notice("bad", "Not a valid schema", bullets(reasons));
   if (!compatible) return [notice("bad", latest ? "Not compatible" : "Not accepted", bullets(reasons)), changes];
   if (same > 0) return [notice("good", "Compatible", `Version ${same} already has this schema.`), changes];
   return [notice("good", "Compatible", !latest && `This would be the first version of ${draft.name}.`), changes];

@@ -22,6 +22,25 @@ export const parsePairs = (text) =>
       return [line.slice(0, at).trim(), line.slice(at + 1)];
     });
 
+/** The status of a change with a number that was probably meant in another unit. */
+const SUSPECT_UNIT = 428;
+
+/**
+ * Sends a change of configs. If a number looks like a mistake, the next step asks.
+ * @type {(action: "create-topic" | "alter-config", body: object) => ReturnType<import("../dialog.js").Form["submit"]>}
+ */
+export const postConfigs = (action, body) =>
+  post(action, body).catch((error) => {
+    const { status, message, hint } = problemOf(error);
+    if (status !== SUSPECT_UNIT) throw error;
+    return {
+      title: "Is the unit right?",
+      action: "Use this value",
+      body: () => notice("warn", message, hint),
+      submit: () => post(action, { ...body, unitsConfirmed: true }),
+    };
+  });
+
 /** @type {(view: View) => void} */
 export const createTopic = (view) =>
   openDialog(view, {
@@ -48,7 +67,7 @@ export const createTopic = (view) =>
       muted("Times and sizes take units, such as 90m for minutes, 7d and 10GiB."),
     ],
     submit: (field) =>
-      post("create-topic", {
+      postConfigs("create-topic", {
         name: field("name").trim(),
         partitions: optionalNumber(field("partitions")),
         replicas: optionalNumber(field("replicas")),

@@ -57,6 +57,7 @@ await step("an empty cluster says what to do", async () => {
     await open(route, "FRESH");
     await see("main", advice);
   }
+  assert.equal(await page.getByRole("link", { name: "Mirrors" }).count(), 0, "Mirrors in the menu without a link");
   await checkLayout("empty");
 });
 

@@ -38,6 +38,8 @@ const goBack = async () => {
   await notice.waitFor({ state: "detached" });
 };
 
+const rebalancePlan = async () => (await page.request.get(`${setting("UI")}api/moves-plan?action=rebalance`)).text();
+
 const drafts = () =>
   command("consume drafts --partition 1 --raw -o json")
     .trim()
@@ -156,6 +158,9 @@ await step("reset offsets in Kafka and in ZooKeeper", async () => {
   await see("dialog tr", "orders-5", "Rereads 15");
   await see("dialog", "skips 15 records and repeats 30 records", "orders,0,10", "orders,5,35", "--from-file FILE");
   await checkLayout("reset");
+  await press("Back");
+  assert.equal(await field("Local time").inputValue(), "2024-01-31T03:00");
+  await press("Preview");
   assert.match(command(describe), /"totalLag":165/);
   await confirm("billing");
   assert.match(command(describe), /"totalLag":180/);
@@ -231,6 +236,19 @@ await step("preview and start moves", async () => {
   await press("Preview");
   await see("dialog [role=alert]", "needs 3 brokers");
   await page.keyboard.press("Escape");
+
+  await press("Rebalance");
+  await press("Preview");
+  await field("Type rebalance to confirm").fill("rebalance");
+  command(`topics --create --topic lopsided --replica-assignment ${"1,".repeat(11)}1`);
+  for (const deadline = Date.now() + 60_000; !(await rebalancePlan()).includes("lopsided");)
+    assert.ok(Date.now() < deadline, "the plan lacks the new topic");
+  await page.keyboard.press("Enter");
+  await see("dialog", "The plan has grown", "Nothing was changed");
+  await checkLayout("moves-grown");
+  await page.keyboard.press("Escape");
+  command("topics --delete --topic lopsided");
+
   await press("Replication factor");
   await field("Topic").fill("thin");
   await field("Replication factor").fill("3");

@@ -93,6 +93,50 @@ await step("the form says that a session has ended", async () => {
   await checkLayout("session-ended");
 });
 
+await step("a session that ends during a download leaves a partial file, and says so", async () => {
+  await logIn("alice", setting("alice"));
+  await see("aside", "alice");
+  await open("topic?name=apples&export=1");
+  // The plan gets a second span of the same record, for a piece that the session does not live to see.
+  const headers = { Authorization: `Bearer ${await storedToken()}` };
+  await page.route(
+    /api\/download\?/,
+    async (route) => {
+      const response = await route.fetch();
+      const whole = await response.text();
+      const body = whole.replace('"spans":[]', '"spans":[[0,0,1]]');
+      const length = Number(response.headers()["barnabas-status-length"]) + body.length - whole.length;
+      await page.request.post(`${setting("UI")}api/logout`, { headers, data: {} });
+      await route.fulfill({ body, headers: { "Barnabas-Status-Length": String(length) } });
+    },
+    { times: 1 },
+  );
+  const [file] = await Promise.all([page.waitForEvent("download"), press("Download JSON Lines")]);
+  assert.equal(file.suggestedFilename(), "apples.partial.jsonl");
+  await see("form [role=alert]", "The session has ended.");
+  await see("#toast p", "The download is incomplete. Saved 1 record");
+  assert.equal(await file.failure(), null);
+});
+
+await step("a change of one's own password is confirmed, although it ends the session", async () => {
+  await logIn("admin", setting("admin"));
+  await see("aside", "admin");
+  await open("users?q=admin");
+  await press("Change password");
+  await field("Password").fill("another-secret");
+  // The response comes only after a poll has found that the session has ended.
+  await page.route("**/api/alter-user", async (route) => {
+    const rejected = page.waitForResponse((response) => response.status() === 401);
+    const response = await route.fetch();
+    await rejected;
+    await route.fulfill({ response });
+  });
+  await page.keyboard.press("Enter");
+  await see("form [role=alert]", "The session has ended.");
+  await see("#toast p", "Changed the password of admin");
+  await checkLayout("own-password");
+});
+
 await step("the token keeps working, as the UI's own principal", async () => {
   await press("Use the access token");
   await field("Access token").fill(setting("TOKEN"));

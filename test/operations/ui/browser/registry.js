@@ -33,6 +33,10 @@ await step("versions, their difference and the compatibility check", async () =>
   await press("Check compatibility");
   await see(".notice.bad", "Order.id", "no default");
   await checkLayout("subject");
+  await field("New schema").fill('{"type":"record",');
+  await press("Check compatibility");
+  await see(".notice.bad", "Not a valid schema");
+  await checkLayout("invalid-schema");
   await field("Version").selectOption("1");
   await see("h3", "Version 1");
   await field("Compare with").selectOption("2");
@@ -65,6 +69,22 @@ await step("produce encodes", async () => {
   await press("Search");
   await see(".notice", "without separators");
   await see("footer", "0 records of 5 searched");
+});
+
+await step("produce asks again if a schema was registered since it opened", async () => {
+  command("topics create notes");
+  await open("topic?name=notes");
+  await press("Produce record");
+  await field("Value").fill('{"n":1}');
+  for (const name of ["First", "Second"]) {
+    const schema = { type: "record", name: "Note", doc: name, fields: [{ name: "n", type: "int" }] };
+    command("schemas register notes-value --type AVRO -f -", JSON.stringify(schema));
+    await press("Produce");
+    await see("dialog", "The schema of the value has changed", "Nothing was changed", name);
+  }
+  await checkLayout("produce-again");
+  await press("Produce");
+  await see("#toast p", "at offset 0");
 });
 
 await step("users", async () => {
@@ -118,6 +138,23 @@ await step("a config may have spaces around its value", async () => {
   await field("Configs, one per line").fill("retention.ms = 3d ");
   await press("Create");
   await see("tr", "hooks", "3 d");
+});
+
+await step("a retention of 7 ms needs an answer, and Back keeps what was typed", async () => {
+  await open("topic?name=hooks&tab=configs&q=retention.ms");
+  await press("Edit retention.ms");
+  await field("Value").fill("7");
+  await field("Type hooks to confirm").fill("hooks");
+  await page.keyboard.press("Enter");
+  await see("dialog", "Is the unit right?", "7 deletes records after 7ms");
+  await checkLayout("suspect-unit");
+  await page.getByRole("button", { name: "Back" }).press("Enter");
+  assert.equal(await field("Value").inputValue(), "7");
+  assert.match(command("configs --describe --topic hooks"), /retention.ms=259200000/);
+
+  await press("Save");
+  await press("Use this value");
+  await see(".stats", "7 ms");
 });
 
 await step("validation is turned on for a topic that exists", async () => {

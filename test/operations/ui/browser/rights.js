@@ -81,7 +81,7 @@ const seeNoLinks = async (label, titles) => {
   for (const title of titles) await nav.getByRole("link", { name: title, exact: true }).waitFor({ state: "detached" });
 };
 
-const CLUSTER_PAGES = ["Clients", "Balance", "Mirrors", "Users", "ACLs", "Quotas"];
+const CLUSTER_PAGES = ["Clients", "Balance", "Users", "ACLs", "Quotas"];
 
 /** @type {(subject: string, schema: string) => Promise<void>} */
 const draftSubject = async (subject, schema) => {

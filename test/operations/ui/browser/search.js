@@ -1,7 +1,7 @@
 // The search of a topic's records, and what follows from it. It brings its own topic.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { checkLayout, command, field, follow, open, page, press, see, step, text } from "./harness.js";
+import { checkLayout, command, field, focused, follow, open, page, press, see, step, text } from "./harness.js";
 
 /** Every tenth of 1,250 records has failed. */
 const createVisits = () => {
@@ -57,22 +57,53 @@ export const searchRecords = async () => {
     await open("topic?name=visits&filter=status = failed");
     await see("footer", "The first 50 matches. More follow.");
     await checkLayout("matches");
-    await follow("Older");
+    await page.getByRole("link", { name: "Older" }).press("Enter");
     await see("footer", "The next 50 matches. More follow.");
-    await follow("Older");
+    await page.keyboard.press("Enter");
     await see("footer", "The last 25 matches");
+    assert.equal(await focused(), "Older");
+  });
+
+  await step("a record that is closed leaves the focus on its row", async () => {
+    const toggle = page.locator("a.toggle").nth(3);
+    await toggle.press("Enter");
+    await page.getByRole("button", { name: "Close" }).press("Enter");
+    assert.equal(await focused(), await toggle.getAttribute("aria-label"));
+  });
+
+  await step("the columns on offer are the fields of the rows, and a column takes the filter's names", async () => {
+    await open("topic?name=visits&pick=1&filter=no such text");
+    await see(".empty", "No records found");
+    await see(".panel", "appear here once the table has some");
+    await open("topic?name=visits&pick=1&live=1&filter=arrived&columns=key.region,value.late,STATUS");
+    await see(".empty", "Waiting for records");
+    command("produce visits --key-separator |", '{"region":"eu"}|{"status":"arrived","late":true}\n');
+    await see("tr", /eutruearrived/);
+    assert.deepEqual(await page.locator(".choices label").allInnerTexts(), [
+      "key.region",
+      "late",
+      "status",
+      "value.late",
+      "STATUS",
+    ]);
+    await checkLayout("columns-live");
   });
 
   await step("a misspelled field is named", async () => {
     await open("topic?name=visits&filter=stauts = failed");
     await see(".notice", 'None of the searched records has the field "stauts".');
     assert.doesNotMatch(await text(), /binary key/);
+    await press("Export");
+    await downloadLines("JSON Lines");
+    await see(".download", "Saved 0 records", 'has the field "stauts"');
     await checkLayout("unknown-field");
+    await page.getByRole("button", { name: "Dismiss" }).press("Enter");
+    assert.equal(await focused(), "Export", "the focus stays in the panel");
   });
 
   await step("a space at the filter's end does not count", async () => {
     await open("topic?name=visits&export=1&filter=:1249,%20");
-    await see("footer", "1 record of 1,250 searched");
+    await see("footer", "1 record of 1,251 searched");
     assert.equal((await downloadLines("JSON Lines")).length, 1);
   });
 
@@ -102,11 +133,30 @@ export const searchRecords = async () => {
     assert.equal(await field("Filter").inputValue(), "failed");
   });
 
+  await step("the table starts again when somebody else empties the topic", async () => {
+    await open("topic?name=visits");
+    await follow("Older");
+    await page.locator("a.toggle").first().click();
+    await see(".record", "Close");
+    command("topics empty visits");
+    command("produce visits", "a later visit\n");
+    await see("footer", /^1 record/);
+    await see("tr", "a later visit");
+    assert.doesNotMatch(page.url(), /cursor|record=/);
+
+    await press("Live tail");
+    await see("footer", "Live");
+    command("topics empty visits");
+    await see(".empty", "Waiting for records");
+    command("produce visits", "the last visit\n");
+    await see("tr", "the last visit");
+  });
+
   await step("a download's notice ends with its topic", async () => {
     await open("topic?name=visits&export=1");
-    await see("tr", "paid");
+    await see("footer", /^1 record/);
     await downloadLines("JSON Lines");
-    await see(".download", "Saved 1,250 records");
+    await see(".download", "Saved 1 record");
     command("topics delete visits");
     await open("topics");
     await press("Create topic");
