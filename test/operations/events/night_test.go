@@ -59,16 +59,16 @@ func TestEventsExplainABadNight(t *testing.T) {
 	output := n.Succeeds("events --since " + began.Format("2006-01-02T15:04:05"))
 	t.Logf("barnabas events:\n%s\nstatus:\n%s\nposts:\n%s", output, n.Run("status"), posts)
 
-	n.expectAnswers("the commands", n.Run("status")+output, old)
-	n.expectAnswers("the web UI", n.browse(began), old)
+	n.expectExplained("the commands", n.Run("status")+output, old)
+	n.expectExplained("the web UI", n.browse(began), old)
 	if lines := strings.Count(output, "\n"); lines > 27 {
 		t.Errorf("the night takes %d lines, want about 20 and the peaks", lines)
 	}
 	posts.expectEachOnce(t, "disk-full", "group-lost-records", "broker-down")
 }
 
-// expectAnswers asks the questions of the morning after. old are the offsets that the moved group had.
-func (n *night) expectAnswers(source, output string, old []any) {
+// expectExplained asks the questions of the morning after. old are the offsets that the moved group had.
+func (n *night) expectExplained(source, output string, old []any) {
 	for question, pattern := range map[string]string{
 		"whether anything happened":                `In the last 24 hours: .*loss.*node failure`,
 		"who changed the retention, and from what": `bob set retention.ms of clicks from 3d to 20s`,
