@@ -33,7 +33,7 @@
 // # State
 //
 // The server keeps only a session per browser: cursors travel in requests, and the
-// browser holds the history of its charts. sessions has one lock, and owns an expiry
+// browser holds the samples of its live charts. sessions has one lock, and owns an expiry
 // timer for each. An identity's foundRegistry keeps the cluster's own schema
 // registry for a minute, and its connectorTracker the states of Kafka Connect. [Start] begins the goroutine that accepts
 // connections, and [Server.Close] ends it. Handlers wait for the goroutines that

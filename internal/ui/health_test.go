@@ -104,10 +104,10 @@ func TestAnOrdinaryUsersPagesCauseNoDenial(t *testing.T) {
 	s := serve(t, Options{Bootstrap: sasl, Properties: login, TokenFile: writeFile(t, testToken)})
 	for _, page := range []string{
 		"overview", "totals", "verdict", "topics", "topic?name=orders", "groups", "clients",
-		"share-group?name=q", "group-lag?kind=share&name=q", "group-lag?kind=kafka&name=q.replay",
+		"figures", "share-group?name=q", "group-lag?kind=share&name=q", "group-lag?kind=kafka&name=q.replay",
 	} {
 		want := http.StatusOK
-		if page == "clients" {
+		if page == "clients" || page == "figures" {
 			want = http.StatusForbidden
 		}
 		if response, body := call(t, s, "api/"+page, "", "Authorization: Bearer "+testToken); response.StatusCode != want {

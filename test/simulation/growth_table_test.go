@@ -189,6 +189,7 @@ var notMeasured = map[string]string{
 	"/api/events":                    "needs the history, which the simulated brokers do not keep",
 	"/api/last-day":                  "needs the history, which the simulated brokers do not keep",
 	"/api/way-back-plan":             "needs the history, which the simulated brokers do not keep",
+	"/api/figures":                   "needs the history, which the simulated brokers do not keep",
 	"/api/subject":                   "asks the schema registry",
 	"/api/subject-plan":              "asks the schema registry",
 	"/api/subjects":                  "asks the schema registry",

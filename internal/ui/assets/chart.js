@@ -7,9 +7,29 @@ const WINDOW_MS = 10 * 60_000;
 /** @type {(ms: number) => string} */
 const clock = (ms) => time(ms).slice(11, 19);
 
+/**
+ * Returns the round number for the top of an axis.
+ * @type {(highest: number, base: number) => number}
+ */
+export const roundTop = (highest, base) => {
+  const half = Math.max(1, highest * 0.55);
+  const step = base ** Math.floor(Math.log(half) / Math.log(base));
+  return 2 * Math.ceil(half / step) * step;
+};
+
+/** @type {(top: number, format: (value: number) => string) => Tag} */
+export const yAxis = (top, format) =>
+  h(
+    "div.y",
+    {},
+    [top, top / 2, 0].map((n) => h("span", {}, format(n))),
+  );
+
 export class Chart {
   /** @type {{ at: number, value: number }[]} */
   #samples = [];
+
+  isLive = true;
 
   /**
    * @param {string} title
@@ -28,13 +48,14 @@ export class Chart {
     this.#samples = [...this.#samples.filter((s) => s.at > at - WINDOW_MS), { at, value }];
   }
 
-  draw() {
+  /** @param {Content} plot of the past, in place of the samples */
+  draw(plot = this.#plot()) {
     const last = this.#samples.at(-1);
     return h(
       "figure.card.chart",
       {},
-      h("figcaption", {}, h("h2", {}, this.title), h("strong", {}, this.format(last?.value ?? -1))),
-      this.#plot(),
+      h("figcaption", {}, h("h2", {}, this.title), this.isLive && h("strong", {}, this.format(last?.value ?? -1))),
+      plot,
     );
   }
 
@@ -42,9 +63,7 @@ export class Chart {
     const samples = this.#samples.filter((s) => s.value >= 0);
     const [first, last] = [samples[0], samples.at(-1)];
     if (!first || !last || first.at === last.at) return h("div.plot.waiting", {}, "Collecting samples…");
-    const half = Math.max(1, ...samples.map((s) => s.value * 0.55));
-    const step = this.base ** Math.floor(Math.log(half) / Math.log(this.base));
-    const top = 2 * Math.ceil(half / step) * step;
+    const top = roundTop(Math.max(...samples.map((s) => s.value)), this.base);
     const points = samples.map((s) => ({
       x: (100 * (s.at - first.at)) / (last.at - first.at),
       y: 100 - (100 * s.value) / top,
@@ -55,11 +74,7 @@ export class Chart {
     return h(
       "div.plot",
       {},
-      h(
-        "div.y",
-        {},
-        [top, top / 2, 0].map((n) => h("span", {}, this.format(n))),
-      ),
+      yAxis(top, this.format),
       h(
         "svg",
         { viewBox: "0 -1 100 102", preserveAspectRatio: "none", role: "img", "aria-label": `${this.title} over time` },
@@ -71,4 +86,9 @@ export class Chart {
       h("div.x", {}, h("span", {}, clock(first.at)), h("span", {}, clock(last.at))),
     );
   }
+}
+
+/** A chart of which the page takes no samples. */
+export class PastChart extends Chart {
+  isLive = false;
 }

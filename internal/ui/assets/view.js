@@ -20,6 +20,7 @@ const TYPING_MS = 250;
  * @property {(data: T, first: boolean) => void} [onData] sees each response
  * @property {(data: T) => Params | false} [next] adds to the following request, or ends polling
  * @property {number} [interval] in milliseconds
+ * @property {number} [retry] the interval after a failure
  */
 
 /**
@@ -122,7 +123,7 @@ export class View {
    * @param {Polling<T>} polling
    * @param {AbortSignal} signal
    */
-  async #poll(load, resource, { onData, next, interval = POLL_MS }, signal) {
+  async #poll(load, resource, { onData, next, interval = POLL_MS, retry = POLL_MS }, signal) {
     /** @type {Params | false} */
     let more = {};
     let first = true;
@@ -145,8 +146,8 @@ export class View {
       resource.loading = false;
       this.redraw();
       // Brokers log and count each denial.
-      const retry = resource.error?.status === 403 ? DENIED_POLL_MS : POLL_MS;
-      const wait = resource.error ? retry : interval;
+      const afterFailure = resource.error?.status === 403 ? DENIED_POLL_MS : retry;
+      const wait = resource.error ? afterFailure : interval;
       // A slow cluster is polled less often.
       await pause(Math.min(Math.max(wait, 3 * (performance.now() - started)), 4 * wait));
     }

@@ -69,6 +69,7 @@ var pageQueries = map[string]string{
 	"events":        "since=7d",
 	"export":        "name=orders",
 	"fields":        "name=orders",
+	"figures":       "node=1&since=7d",
 	"group":         "kind=kafka&name=a",
 	"group-lag":     "kind=kafka&name=b",
 	"log-dirs":      "broker=1",

@@ -1,5 +1,7 @@
 // One broker's log directories and configuration.
+import { PastChart } from "../chart.js";
 import { bytes, count, duration } from "../format.js";
+import { Past } from "../past.js";
 import { deniedOnCluster, withheld } from "../rights.js";
 import { table } from "../table.js";
 import { badge, bar, card, code, heading, link, loaded } from "../widgets.js";
@@ -39,10 +41,15 @@ const logDirs = (view) => {
 };
 
 /** @type {Page} */
-export const brokerPage = (view) => () => [
-  heading(`Broker ${view.param("name")}`, link("Overview", "overview")),
-  withEventsTab(view, { node: view.param("name") }, () => [
-    card("Log directories", logDirs(view)),
-    configs(view, "broker", view.clusterRights),
-  ]),
-];
+export const brokerPage = (view) => {
+  const disk = new PastChart("Fullest disk", (percent) => `${percent}%`);
+  const past = new Past(view, { node: view.param("name") }, { disk });
+  return () => [
+    heading(`Broker ${view.param("name")}`, link("Overview", "overview")),
+    withEventsTab(view, { node: view.param("name") }, () => [
+      card("Log directories", logDirs(view)),
+      !deniedOnCluster(view, ["Describe", "DescribeConfigs"]) && past.draw(),
+      configs(view, "broker", view.clusterRights),
+    ]),
+  ];
+};

@@ -5,6 +5,7 @@ import { loadDialog, openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { holds } from "../facts.js";
 import { count } from "../format.js";
+import { Past } from "../past.js";
 import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { href } from "../url.js";
@@ -243,6 +244,7 @@ export const lagReasons = (view, id, { members, totalLag }, offsets) => {
 export const groupPage = (view) => {
   const id = { kind: view.param("kind") || "kafka", name: view.param("name") };
   const lag = new Chart("Total lag", count);
+  const past = new Past(view, { group: id.name }, { lag });
   return () => {
     const resource = view.use("group", id, { onData: (group) => lag.add(group.totalLag) });
     const offsets = resource.data?.offsets ?? [];
@@ -264,7 +266,7 @@ export const groupPage = (view) => {
           { members, totalLag },
           offsets.map((p) => p.currentOffset),
         ),
-        lag.draw(),
+        id.kind === "kafka" ? past.draw() : lag.draw(),
         offsets.some((p) => p.currentOffset === null && p.lag) &&
           muted(
             "A partition without a committed offset counts with all its records. A consumer that starts at the end skips them.",

@@ -2,6 +2,7 @@
 import { Chart } from "../chart.js";
 import { h } from "../dom.js";
 import { byCause, bytes, count, duration, plural } from "../format.js";
+import { Past } from "../past.js";
 import { deniedOnCluster } from "../rights.js";
 import { table } from "../table.js";
 import {
@@ -128,6 +129,7 @@ const sumKnown = (rates) =>
 export const overviewPage = (view) => {
   const records = new Chart("Records in per second", count);
   const growth = new Chart("Bytes in per second", bytes, 4);
+  const past = new Past(view, {}, { records, in: growth });
   /** @type {Endpoints["totals"] | undefined} */
   let totals;
   /** @type {ReturnType<typeof ratesBetween>} */
@@ -149,6 +151,7 @@ export const overviewPage = (view) => {
   return () => {
     const overview = view.use("overview");
     if (overview.data) view.use("totals", {}, { onData }); // slower, so health goes first
+    const charts = past.draw();
     return [
       heading("Overview", ["Cluster ", code(overview.data?.clusterId)]),
       // The whole page is a verdict, and an old one would mislead.
@@ -169,7 +172,7 @@ export const overviewPage = (view) => {
         problemList(cluster),
         card("Brokers", brokerTable(cluster, mayOpenBrokers(view), totals?.brokers)),
         cluster.stuckTotal > 0 && stuckTopics(cluster),
-        h("div.columns", {}, records.draw(), growth.draw()),
+        charts,
         unmeasured > 0 && muted(`The rates leave out ${plural(unmeasured, "topic")} with an unreachable partition.`),
         cluster.quorum !== null && !cluster.quorum.problem && card("Quorum", quorumTable(cluster.quorum)),
         busiest.length > 0 &&

@@ -1,7 +1,9 @@
 // One share group: its backlog in each partition, and its members.
+import { PastChart } from "../chart.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count, duration, plural } from "../format.js";
+import { Past } from "../past.js";
 import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
@@ -79,57 +81,61 @@ const letterCounts = ({ data, loading }) =>
   data && !loading ? `${data.records.deadLettered} ${data.records.toReplay}` : undefined;
 
 /** @type {Page} */
-export const shareGroupPage = (view) => () => {
+export const shareGroupPage = (view) => {
   const name = view.param("name");
-  const resource = view.use("share-group", { name });
-  const details = () =>
-    loaded(resource, (g) => [
-      stats({
-        State: stateBadge(g.state),
-        Members: count(g.members.length),
-        "Dead-letter topic": g.deadLetterTopic ? link(g.deadLetterTopic, "topic", { name: g.deadLetterTopic }) : "–",
-        ...(g.records.delayMs ? { Delay: duration(g.records.delayMs) } : {}),
-        Coordinator: g.coordinator,
-      }),
-      stats({
-        Waiting: count(g.records.waiting),
-        "In flight": count(g.records.inFlight),
-        "Dead-lettered": count(g.records.deadLettered),
-        "To replay": count(g.records.toReplay),
-        Dropped: count(g.records.dropped),
-      }),
-      lagReasons(
-        view,
-        { kind: "share", name },
-        g,
-        g.offsets.map((p) => p.startOffset),
-      ),
-      card(
-        "Partitions",
-        pagedTable(view, paginate(view, g.offsets), { noun: "partition", hint: "Start a share consumer." }, [
-          { title: "Topic", style: "name", cell: (p) => link(p.topic, "topic", { name: p.topic }) },
-          { title: "Partition", style: "number", cell: (p) => String(p.partition) },
-          { title: "Start offset", style: "number", cell: (p) => count(p.startOffset) },
-          { title: "Lag", style: "number", cell: (p) => count(p.lag) },
-        ]),
-      ),
-      card(
-        "Members",
-        g.members.length === 0
-          ? empty("No members", "A share consumer that joins gets the records that are still available.")
-          : table(g.members, [
-              { title: "Member", style: "name", cell: (m) => m.consumerId },
-              { title: "Client", cell: (m) => m.clientId },
-              { title: "Host", style: "extra", cell: (m) => m.host },
-              { title: "Partitions", style: "number", cell: (m) => count(m.partitions) },
-            ]),
-      ),
-      !deniedOnConfigs(name, g) && configs(view, "group", g.rights),
-    ]);
-  return [
-    heading(name, link("Share group", "groups"), view.writes && resource.data && actions(view, name, resource.data)),
-    setupNotice(view, name),
-    replayNotice(view, name, letterCounts(resource)),
-    withEventsTab(view, { group: name }, details),
-  ];
+  const past = new Past(view, { group: name }, { lag: new PastChart("Total lag", count) });
+  return () => {
+    const resource = view.use("share-group", { name });
+    const details = () =>
+      loaded(resource, (g) => [
+        stats({
+          State: stateBadge(g.state),
+          Members: count(g.members.length),
+          "Dead-letter topic": g.deadLetterTopic ? link(g.deadLetterTopic, "topic", { name: g.deadLetterTopic }) : "–",
+          ...(g.records.delayMs ? { Delay: duration(g.records.delayMs) } : {}),
+          Coordinator: g.coordinator,
+        }),
+        stats({
+          Waiting: count(g.records.waiting),
+          "In flight": count(g.records.inFlight),
+          "Dead-lettered": count(g.records.deadLettered),
+          "To replay": count(g.records.toReplay),
+          Dropped: count(g.records.dropped),
+        }),
+        lagReasons(
+          view,
+          { kind: "share", name },
+          g,
+          g.offsets.map((p) => p.startOffset),
+        ),
+        past.draw(),
+        card(
+          "Partitions",
+          pagedTable(view, paginate(view, g.offsets), { noun: "partition", hint: "Start a share consumer." }, [
+            { title: "Topic", style: "name", cell: (p) => link(p.topic, "topic", { name: p.topic }) },
+            { title: "Partition", style: "number", cell: (p) => String(p.partition) },
+            { title: "Start offset", style: "number", cell: (p) => count(p.startOffset) },
+            { title: "Lag", style: "number", cell: (p) => count(p.lag) },
+          ]),
+        ),
+        card(
+          "Members",
+          g.members.length === 0
+            ? empty("No members", "A share consumer that joins gets the records that are still available.")
+            : table(g.members, [
+                { title: "Member", style: "name", cell: (m) => m.consumerId },
+                { title: "Client", cell: (m) => m.clientId },
+                { title: "Host", style: "extra", cell: (m) => m.host },
+                { title: "Partitions", style: "number", cell: (m) => count(m.partitions) },
+              ]),
+        ),
+        !deniedOnConfigs(name, g) && configs(view, "group", g.rights),
+      ]);
+    return [
+      heading(name, link("Share group", "groups"), view.writes && resource.data && actions(view, name, resource.data)),
+      setupNotice(view, name),
+      replayNotice(view, name, letterCounts(resource)),
+      withEventsTab(view, { group: name }, details),
+    ];
+  };
 };

@@ -18,4 +18,12 @@ await step("the page and a tab say why there are no events", async () => {
   await see(".empty.info", "These brokers keep no history.", setting("REASON"));
 });
 
+await step("the charts stay live, and a topic says why it has none", async () => {
+  await open("overview?past=7d");
+  await see(".past[aria-busy=false] svg[role=img]");
+  assert.equal(await page.locator(".past nav").count(), 0);
+  await open("topic?name=clicks&tab=traffic");
+  await see(".empty", "no figures of the past", setting("REASON"));
+});
+
 await browser.close();
