@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -140,15 +142,13 @@ func (g Growth) withoutOffset(ctx context.Context, k *kgo.Client, readers []stri
 
 // checkListing returns an error if ListGroups omits the groups that the caller may not describe.
 func checkListing(ctx context.Context, k *kgo.Client) error {
-	request := kmsg.NewPtrDescribeClusterRequest()
-	request.IncludeClusterAuthorizedOperations = true
-	response, err := request.RequestWith(ctx, k)
+	rights, err := acls.ClusterRights(ctx, k)
 	switch {
 	case operation.LacksAPI(err):
 		return nil
 	case err != nil:
 		return err
-	case response.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) == 0:
+	case !rights.Has(acl.Describe):
 		return errorf(kerr.ClusterAuthorizationFailed, "without Describe on the cluster, this user sees only the groups that it may describe")
 	}
 	return nil
