@@ -30,7 +30,7 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 		return
 	}
 
-	// A team's deployer sets up queues, but may read no record. It must not move a group that has begun.
+	// A team's deployer sets up queues, but may read no record. It must not move a group that has begun, nor skip a job.
 	op, alter := acl.Read, (*groups.Machine).AlterShareOffsets
 	if wire.HasTag(&in.UnknownTags, wire.FirstStartTag) && !b.allowsOnQueue(q, acl.Read, in) && b.allowsOnQueue(q, acl.AlterConfigs, in) {
 		op, alter = acl.AlterConfigs, (*groups.Machine).StartShareOffsets
@@ -42,6 +42,12 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 	}
 	b.background(q, func(ctx context.Context) {
 		r, changes := b.checkShareOffsets(q, op, in)
+		if op == acl.AlterConfigs {
+			if err := b.checkSkipsNoJob(ctx, changes); err != nil {
+				q.Reply(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(err.Code), ErrorMessage: text(err.Message)})
+				return
+			}
+		}
 		b.Shares.CountDeleted(ctx, in.GroupID, changes)
 
 		w, err := b.Shares.Administer(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
@@ -74,6 +80,25 @@ func (b *Broker) allowsOnQueue(q *Request, op acl.Operation, in *kmsg.AlterShare
 		return !b.allowsQuietly(q, op, acl.Topic, t.Topic)
 	}
 	return b.allowsQuietly(q, op, acl.Group, in.GroupID) && !slices.ContainsFunc(in.Topics, isDenied)
+}
+
+// checkSkipsNoJob rejects an offset above the start of its log.
+func (b *Broker) checkSkipsNoJob(ctx context.Context, changes []groups.ShareChange) *Error {
+	ctx, cancel := context.WithTimeout(ctx, groups.ShareWorkTimeout)
+	defer cancel()
+
+	for _, c := range changes {
+		if c.Start <= 0 {
+			continue
+		}
+		switch start, ok := b.Shares.LogStart(ctx, wire.TopicPartition{Topic: c.Name, Partition: c.Partition}); {
+		case !ok:
+			return reject(wire.LeaderNotAvailable, "The start of a partition is unknown.")
+		case c.Start > start:
+			return reject(wire.GroupAuthorizationFailed, "Starting after the oldest record needs Read.")
+		}
+	}
+	return nil
 }
 
 // checkShareOffsets returns the response with the rejected partitions, and the changes

@@ -168,10 +168,25 @@ func (s *Service) HighWatermark(ctx context.Context, tp wire.TopicPartition) (in
 	if p := s.o.Replicas.Partition(tp); p != nil && leader == s.o.BrokerID {
 		return p.HighWatermark(), true
 	}
-	const consumer, latest = -1, -1
-	response, err := s.o.Send(ctx, leader, &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: consumer, Topics: []kmsg.ListOffsetsRequestTopic{
-		{Topic: tp.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: tp.Partition, Timestamp: latest}}},
-	}})
+	const latest = -1
+	return listedOffset(s.o.Send(ctx, leader, offsetRequest(tp, latest)))
+}
+
+// LogStart asks a partition's leader.
+func (s *Service) LogStart(ctx context.Context, tp wire.TopicPartition) (int64, bool) {
+	const earliest = -2
+	leader, _ := s.o.Partitions.Leader(tp.Topic, tp.Partition)
+	return listedOffset(s.o.Tell(ctx, leader, offsetRequest(tp, earliest)))
+}
+
+func offsetRequest(tp wire.TopicPartition, timestamp int64) kmsg.Request {
+	const consumer = -1
+	return &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: consumer, Topics: []kmsg.ListOffsetsRequestTopic{
+		{Topic: tp.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: tp.Partition, Timestamp: timestamp}}},
+	}}
+}
+
+func listedOffset(response kmsg.Response, err error) (int64, bool) {
 	if err != nil {
 		return 0, false
 	}
