@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -33,9 +34,10 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 	segments := configs.SegmentWarner{Call: c, Client: k}
 	schemas := configs.SchemaWarner{Call: c, Client: k}
 
+	together := validateTogether(c, k, spec)
 	return createEach(c, func(name string) (bool, error) {
 		spec.Name = name
-		err := topics.Create(c.Context, k, spec, c.DryRun())
+		err := cmp.Or(topics.Create(c.Context, k, spec, c.DryRun()), together[name])
 		if err == nil {
 			segments.Check(name, topics.ConfigChange{Set: overrides})
 			schemas.Check(name, topics.ConfigChange{Set: overrides})
@@ -56,6 +58,29 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 		}
 		return err == nil, err
 	})
+}
+
+// validateTogether returns the errors of a dry run's topics by name. Each may fit into its team's totals, but not all.
+func validateTogether(c *cli.Call, k *kgo.Client, spec topics.Spec) map[string]error {
+	names := severalNames(c.Args)
+	if !c.DryRun() || names == nil {
+		return nil
+	}
+	specs := slices.Repeat([]topics.Spec{spec}, len(names))
+	for i, name := range names {
+		specs[i].Name = name
+	}
+
+	const validateOnly = true
+	errs := topics.CreateTogether(c.Context, k, specs, validateOnly)
+	if !slices.Contains(errs, nil) { // each fails alone too, or there are too many partitions for one request
+		return nil
+	}
+	byName := map[string]error{}
+	for i, name := range names {
+		byName[name] = errs[i]
+	}
+	return byName
 }
 
 // warnOfDeletion is for --if-not-exists, which succeeds for a topic that is marked for deletion, as Kafka's script does.

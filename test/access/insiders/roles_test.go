@@ -108,16 +108,18 @@ func TestADeployerStartsAQueueWithinTheLimitsButMovesNone(t *testing.T) {
 	for _, attempt := range []struct {
 		name, user, group, topic string
 		isTagged                 bool
+		offset                   int64
 	}{
-		{"a deployer moves a group that has begun", "shop-ci", "shop.workers", "shop.jobs", true},
-		{"a deployer sends Kafka's request", "shop-ci", "shop.new", "shop.other", false},
-		{"a deployer names another team's topic", "shop-ci", "shop.new", "bank.cards", true},
-		{"a deployer names another team's group", "shop-ci", "bank.new", "shop.other", true},
-		{"a reader starts a group", "shop-eye", "shop.new", "shop.other", true},
-		{"another team starts a group", "bank-app", "shop.new", "shop.other", true},
+		{"a deployer moves a group that has begun", "shop-ci", "shop.workers", "shop.jobs", true, 0},
+		{"a deployer starts a group after the oldest job", "shop-ci", "shop.new", "shop.other", true, 9},
+		{"a deployer sends Kafka's request", "shop-ci", "shop.new", "shop.other", false, 0},
+		{"a deployer names another team's topic", "shop-ci", "shop.new", "bank.cards", true, 0},
+		{"a deployer names another team's group", "shop-ci", "bank.new", "shop.other", true, 0},
+		{"a reader starts a group", "shop-eye", "shop.new", "shop.other", true, 0},
+		{"another team starts a group", "bank-app", "shop.new", "shop.other", true, 0},
 	} {
 		request := kmsg.AlterShareGroupOffsetsRequest{GroupID: attempt.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-			{Topic: attempt.topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 9}}},
+			{Topic: attempt.topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: attempt.offset}}},
 		}}
 		if attempt.isTagged {
 			request.UnknownTags.Set(wire.FirstStartTag, nil)
@@ -129,4 +131,19 @@ func TestADeployerStartsAQueueWithinTheLimitsButMovesNone(t *testing.T) {
 		}
 	}
 	fixture.Lacks(t, c.Run("share-groups list"), ".new")
+
+	c.Produce("shop.other", "a=1", "b=2", "c=3")
+	c.DeleteRecords("shop.other", 0, 2)
+	fixture.Lacks(t, deployer.Succeeds("share-groups create shop.late --topic shop.other"), "until a worker has joined")
+	users["shop-eye"].Succeeds("share-groups describe shop.late", "shop.other")
+}
+
+func TestADryRunOfSeveralTopicsCountsThemTogether(t *testing.T) {
+	t.Parallel()
+	c, users := startWithRoles(t)
+	const options = " --partitions 3 --config retention.ms=1d --config retention.bytes=1GiB --dry-run"
+	users["shop-ci"].Fails("topics create shop.a shop.b"+options, "create topic shop.a", "Creating topic shop.b failed", "(max.total.partitions)")
+
+	// These are too many for one request, but the command creates them one by one.
+	c.Succeeds("topics create a b --partitions 6000 --dry-run", "create topic a", "create topic b")
 }
