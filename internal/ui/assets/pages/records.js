@@ -14,6 +14,7 @@ import {
   card,
   copyButton,
   empty,
+  failure,
   icon,
   inline,
   input,
@@ -163,6 +164,8 @@ const detail = (view, topic) => {
     { ...params, keys: view.param("keys"), values: view.param("values") },
     { next: () => false },
   );
+  if (resource.error && !resource.loading)
+    return h("div.stack", {}, failure(resource.error), inline(button("Close", close)));
   return loaded(resource.loading ? { loading: true } : resource, (/** @type {KafkaRecord} */ record) =>
     h(
       "div.record",

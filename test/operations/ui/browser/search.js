@@ -71,6 +71,12 @@ export const searchRecords = async () => {
     assert.equal(await focused(), await toggle.getAttribute("aria-label"));
   });
 
+  await step("a record that cannot be loaded can be closed", async () => {
+    await open("topic?name=visits&record=0.999999");
+    await page.getByRole("button", { name: "Close" }).press("Enter");
+    await page.waitForURL(/name=visits$/);
+  });
+
   await step("the columns on offer are the fields of the rows, and a column takes the filter's names", async () => {
     await open("topic?name=visits&pick=1&filter=no such text");
     await see(".empty", "No records found");
