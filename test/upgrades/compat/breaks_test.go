@@ -10,7 +10,7 @@ import (
 
 // breaks lists what this tree deliberately breaks in the previous release's interfaces. An entry is the
 // beginning of a test's finding. Each needs a step in CHANGELOG.md. A release empties the list.
-var breaks []string
+var breaks = []string{"ui.listen: GET /api/fields:"}
 
 // broken reports that an interface differs from the previous release's. It fails the test unless breaks has that.
 func broken(t *testing.T, format string, args ...any) {
