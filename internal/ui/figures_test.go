@@ -12,8 +12,8 @@ import (
 func TestAStepIsZeroOnlyIfEveryBrokerSaysSo(t *testing.T) {
 	rates := func(n float64) map[string]float64 { return map[string]float64{"records": n, "in": 0, "out": 0} }
 	records := func(n int64) map[string]eventreq.Traffic { return map[string]eventreq.Traffic{"orders": {Records: n}} }
-	topic, group := subject{Query: events.Query{Topic: "orders"}}, subject{Query: events.Query{Group: "billing"}}
-	disk := subject{Query: events.Query{Node: new(int32(1))}}
+	topic, group := subject{Topic: "orders"}, subject{Group: "billing"}
+	disk := subject{Node: new(int32(1))}
 	lacks3, missing := []int32{3}, "no figures of broker 3"
 
 	for name, c := range map[string]struct {

@@ -104,14 +104,17 @@ func printSetup(c *cli.Call, s *queues.Setup) error {
 			c.Printf("%s %s.\n", done, object)
 		}
 	}
-	topic := "topic " + q.Topic
-	separator := ", with "
+	var settings []string
 	for _, key := range cli.SortedKeys(s.TopicConfigs) {
-		topic += separator + key + "=" + s.TopicConfigs[key]
+		setting := key + "=" + s.TopicConfigs[key]
 		if key == "retention.ms" && s.ExtendsRetention {
-			topic += ", which is the delay plus the default"
+			setting += ", which is the delay plus the default"
 		}
-		separator = " and "
+		settings = append(settings, setting)
+	}
+	topic := "topic " + q.Topic
+	if len(settings) > 0 {
+		topic += ", with " + strings.Join(settings, " and ")
 	}
 	step(s.CreatesTopic, "create", "Created", topic)
 	step(s.CreatesLetters, "create", "Created", "topic "+q.DeadLetterTopic+", whose dead letters do not expire")
