@@ -11,10 +11,13 @@ bench-secure: build
 	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
 	./bin/headline -secure $(ARGS)
 
+# bench/README.md describes SYSTEMS, ROWS, SLICE, PAIRS, WARMUP, RATE and PROFILE.
 bench-sustained: build
-	./bench/setup sustained
-	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
-	./bin/headline -sustained -limit 2h $(ARGS)
+	./test/setup
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' BARNABAS_BENCH_SYSTEMS='$(SYSTEMS)' BARNABAS_BENCH_ROWS='$(value ROWS)' \
+		BARNABAS_BENCH_SLICE='$(SLICE)' BARNABAS_BENCH_PAIRS='$(PAIRS)' BARNABAS_BENCH_WARM_UP='$(WARMUP)' \
+		BARNABAS_BENCH_RATE='$(RATE)' BARNABAS_BENCH_PROFILE='$(abspath $(PROFILE))' \
+		go test -tags bench -vet=off -count=1 -timeout 4h -exec '$(CURDIR)/bench/isolate' -v ./bench -run TestSustained
 
 bench-tier: build
 	./test/setup

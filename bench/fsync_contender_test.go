@@ -4,9 +4,6 @@ package bench
 
 import (
 	"fmt"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,19 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const (
-	// withoutFsync names no topic, which turns fsync off in every release.
-	withoutFsync = "log.flush.visible.topics=no-such-topic"
-	// roundLimit ends the run if a round blocks.
-	roundLimit = time.Minute
-)
+// roundLimit ends the run if a round blocks.
+const roundLimit = time.Minute
 
 // contender is a program with or without fsync. Its cluster and topics are made when a row first needs them.
 type contender struct {
 	*fsyncRun
-	binary     string // "" for Kafka
-	properties []string
-	iops       int // the writes a second that each node may make during a round; 0 is any number
+	program
+	iops int // the writes a second that each node may make during a round; 0 is any number
 
 	nodes   *deployment
 	offsets *kadm.Client // keeps its metadata, so that a poll costs the brokers little
@@ -37,40 +29,13 @@ type contender struct {
 	topics  map[string]bool
 }
 
-// newContender takes PROGRAM:fsync or PROGRAM:no-fsync.
 func newContender(run *fsyncRun, name string) *contender {
-	program, fsyncs := strings.CutSuffix(name, ":fsync")
-	if !fsyncs {
-		var ok bool
-		if program, ok = strings.CutSuffix(name, ":no-fsync"); !ok {
-			run.t.Fatalf("system = %q, want PROGRAM:fsync or PROGRAM:no-fsync", name)
-		}
-	}
-
-	c := &contender{fsyncRun: run, topics: map[string]bool{}}
-	if program == "kafka" {
-		if fsyncs {
-			c.properties = []string{"log.flush.interval.messages=1"}
-		}
-		return c
-	}
-
-	if !filepath.IsAbs(program) {
-		program = filepath.Join("..", program) // make runs at the repository's root
-	}
-	binary, err := filepath.Abs(program)
-	fixture.Check(run.t, err)
-	c.binary, err = exec.LookPath(binary)
-	fixture.Check(run.t, err)
-
-	c.properties = []string{real.PatientPeers, withoutFsync}
-	if fsyncs {
-		c.properties = []string{real.PatientPeers, "log.flush.visible.topics=.*"}
+	c := &contender{fsyncRun: run, program: parseProgram(run.t, name), topics: map[string]bool{}}
+	if !c.isKafka() {
+		c.properties = append(c.properties, real.PatientPeers)
 	}
 	return c
 }
-
-func (c *contender) isKafka() bool { return c.binary == "" }
 
 func (c *contender) withBinary(_ testing.TB, n *fixture.Node) { n.Binary = c.binary }
 
@@ -140,8 +105,8 @@ func sendFirstRecords(u fixture.User, topic string, partitions int) {
 }
 
 // visibleRecords returns the sum of a topic's high watermarks, and whether every partition has told its own.
-func (c *contender) visibleRecords(admin *kadm.Client, topic string) (records int, complete bool) {
-	ends, err := admin.ListEndOffsets(c.t.Context(), topic)
+func visibleRecords(t testing.TB, admin *kadm.Client, topic string) (records int, complete bool) {
+	ends, err := admin.ListEndOffsets(t.Context(), topic)
 	ends.Each(func(end kadm.ListedOffset) { records += int(end.Offset) })
 	return records, err == nil && ends.Error() == nil
 }
@@ -151,7 +116,7 @@ func (c *contender) visibleRecords(admin *kadm.Client, topic string) (records in
 func (c *contender) awaitRecords(admin *kadm.Client, topic string, want int) {
 	for deadline := time.Now().Add(roundLimit); ; {
 		asked := time.Now()
-		records, complete := c.visibleRecords(admin, topic)
+		records, complete := visibleRecords(c.t, admin, topic)
 		if complete && records == want {
 			return
 		}
@@ -164,11 +129,7 @@ func (c *contender) awaitRecords(admin *kadm.Client, topic string, want int) {
 
 // expectRecords returns a function that waits until a topic has grown by so many more records.
 func (c *contender) expectRecords(topic string) (await func(more int)) {
-	var total int
-	real.Until(c.t, roundLimit, "the end offsets of "+topic, func() (complete bool) {
-		total, complete = c.visibleRecords(c.offsets, topic)
-		return complete
-	})
+	total := endOffsets(c.t, c.offsets, topic)
 	return func(more int) {
 		total += more
 		c.awaitRecords(c.offsets, topic, total)
@@ -217,7 +178,7 @@ func (c *contender) measure(work func(), follows ...func()) (u usage) {
 
 func (c *contender) limitWrites(iops int) {
 	for _, limit := range c.limits {
-		limit.set(iops)
+		limit.set(diskLimits{writes: iops})
 	}
 }
 

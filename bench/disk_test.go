@@ -68,7 +68,7 @@ type writeLimit struct {
 func (d blockDevice) newWriteLimit() writeLimit {
 	dir, err := os.MkdirTemp("/sys/fs/cgroup/blkio", "barnabas-bench-")
 	if err != nil {
-		d.t.Fatalf("IOPS needs root and the blkio controller of cgroup v1: %v", err)
+		d.t.Fatalf("a limited disk needs root and the blkio controller of cgroup v1: %v", err)
 	}
 	d.t.Cleanup(func() { fixture.Check(d.t, os.Remove(dir)) })
 	return writeLimit{d, dir}
@@ -80,9 +80,17 @@ func (l writeLimit) write(file, text string) {
 
 func (l writeLimit) add(pid int) { l.write("cgroup.procs", strconv.Itoa(pid)) }
 
-// set allows so many writes a second. 0 lifts the limit.
-func (l writeLimit) set(iops int) {
-	l.write("blkio.throttle.write_iops_device", fmt.Sprintf("%d:%d %d", l.device.major, l.device.minor, iops))
+// command makes a command run under the limit.
+func (l writeLimit) command(cmd *exec.Cmd) *exec.Cmd {
+	return exec.Command("sh", append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, l.dir}, cmd.Args...)...)
+}
+
+// diskLimits are what may be written in a second. 0 is no limit.
+type diskLimits struct{ writes, bytes int }
+
+func (l writeLimit) set(limits diskLimits) {
+	l.write("blkio.throttle.write_iops_device", fmt.Sprintf("%d:%d %d", l.device.major, l.device.minor, limits.writes))
+	l.write("blkio.throttle.write_bps_device", fmt.Sprintf("%d:%d %d", l.device.major, l.device.minor, limits.bytes))
 }
 
 // checkWriteLimit prints what a program that fsyncs achieves without and with the limit, and fails if it exceeds that.
@@ -93,13 +101,13 @@ func (d blockDevice) checkWriteLimit(iops int) {
 		d.sync()
 		before := d.written()
 		began := time.Now()
-		real.Run(d.t, roundLimit, exec.Command("sh", "-c", `echo $$ >"$0/cgroup.procs" && exec dd if=/dev/zero "$@"`, limit.dir,
-			"of="+filepath.Join(d.dir, "probe"), "bs=4096", fmt.Sprint("count=", max(iops/3, 1)), "oflag=dsync"))
+		real.Run(d.t, roundLimit, limit.command(exec.Command("dd", "if=/dev/zero",
+			"of="+filepath.Join(d.dir, "probe"), "bs=4096", fmt.Sprint("count=", max(iops/3, 1)), "oflag=dsync")))
 		return d.written().minus(before).writes / time.Since(began).Seconds()
 	}
 
 	free := probe()
-	limit.set(iops)
+	limit.set(diskLimits{writes: iops})
 	limited := probe()
 	fmt.Printf("appends with O_DSYNC make %.0f writes/s, and %.0f under the limit of %d\n", free, limited, iops)
 	if limited > tolerance*float64(iops) {
