@@ -40,6 +40,7 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 		q.Reply(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(code)})
 		return
 	}
+	old := q.replaced // the request may end before the coordinator turns to it
 	b.background(q, func(ctx context.Context) {
 		r, changes := b.checkShareOffsets(q, op, in)
 		if op == acl.AlterConfigs {
@@ -48,7 +49,7 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 				return
 			}
 		}
-		b.Shares.CountDeleted(ctx, in.GroupID, changes)
+		old.noteShareOffsets(in.GroupID, b.Shares.CountDeleted(ctx, in.GroupID, changes))
 
 		w, err := b.Shares.Administer(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			alter(m, in.GroupID, changes, c, now, out)

@@ -87,6 +87,11 @@ func (r *replaced) noteOffsets(m *groups.Machine, group string) {
 	})
 }
 
+// noteShareOffsets takes the start offsets of a request's only group.
+func (r *replaced) noteShareOffsets(group string, starts map[wire.TopicPartition]int64) {
+	r.locked(func() { r.mu.offsets = map[string]map[wire.TopicPartition]int64{group: starts} })
+}
+
 func (r *replaced) offsetsOf(group string) (offsets map[wire.TopicPartition]int64) {
 	r.locked(func() { offsets = r.mu.offsets[group] })
 	return offsets

@@ -112,8 +112,8 @@ func (s *Service) checkAtLeaders(ctx context.Context, positions []share.Position
 }
 
 // CountDeleted has the leaders count a group's deleted records, before these changes replace the
-// start offsets that show them.
-func (s *Service) CountDeleted(ctx context.Context, id string, changes []group.ShareChange) {
+// start offsets that show them. It returns those offsets, as far as they are known.
+func (s *Service) CountDeleted(ctx context.Context, id string, changes []group.ShareChange) map[wire.TopicPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, resetDelay)
 	defer cancel()
 
@@ -125,7 +125,15 @@ func (s *Service) CountDeleted(ctx context.Context, id string, changes []group.S
 			positions[i].Start = r.Start
 		}
 	})
+
+	starts := map[wire.TopicPartition]int64{}
+	for i, c := range changes {
+		if positions[i].Start >= 0 {
+			starts[wire.TopicPartition{Topic: c.Name, Partition: c.Partition}] = positions[i].Start
+		}
+	}
 	s.checkAtLeaders(ctx, positions)
+	return starts
 }
 
 // Forget tells every broker, in the background, that a group was deleted.
