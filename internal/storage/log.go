@@ -66,6 +66,7 @@ type Log struct {
 	assigned int32 // the newest epoch given to AssignEpoch, or -1; guarded by maintenance
 	found    foundOffsets
 	listed   atomic.Pointer[LogStats] // caches Stats
+	plainEnd atomic.Int64             // an end offset at which MayEndWithMarker was false
 
 	// Loading, and what it has found; see load.go.
 	state            atomic.Int32

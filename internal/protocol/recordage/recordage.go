@@ -33,7 +33,7 @@ type Position struct {
 	Offset    int64  `json:"offset"` // negative for the start of the log
 	// UnlessIdleFor, if set, makes the age 0 if the partition has received no record for so long.
 	UnlessIdleFor time.Duration `json:"unless_idle_for,omitempty"`
-	// Rough spares an idle log from being loaded. Its markers may then count as records.
+	// Rough spares an idle log from being loaded, unless it ends with a marker. The offset may then be that of no record.
 	Rough bool `json:"rough,omitempty"`
 	// ShareGroup, if set, leaves out the records that this group's members hold, and counts from the
 	// end of its delay. A leader ignores it for a caller without Describe on the group.

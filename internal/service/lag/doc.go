@@ -14,6 +14,6 @@
 //  2. A replica's history has at most maxSpans entries, and is never stored. Records that precede it
 //     count from its beginning, so their age is a lower bound.
 //  3. Transaction markers, aborted records and what an open transaction holds back are no lag,
-//     except as recordage.Position.Rough and fewOffsets allow.
+//     except before a record in an idle log, and in more than fewOffsets of the remote tier.
 //  4. An age that cannot be determined is missing, and never zero.
 package lag

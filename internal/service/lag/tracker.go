@@ -2,7 +2,6 @@ package lag
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -22,8 +21,6 @@ const (
 	// maxReaders bounds the searches in progress, and so the goroutines that a hung disk can hold.
 	maxReaders = 4
 )
-
-var errMayBeMarker = errors.New("the last offset of an idle log may be a marker")
 
 // Tracker has the histories of one broker's replicas. It is safe for concurrent use.
 type Tracker struct {
@@ -221,15 +218,15 @@ func (t *Tracker) firstRecord(
 		s.offset = from
 	}
 
+	// A backlog without any record ends with a marker.
+	isIdle = isIdle && !p.Log().MayEndWithMarker()
+
 	// A long backlog is not worth loading an idle log or downloading a segment.
 	isCostly := isIdle || s.offset < local.StartOffset
 	if isCostly && end-s.offset > fewOffsets && !needsTimestamp {
 		return search{offset: s.offset, found: true}, nil
 	}
 	if isIdle && at.Rough && !resumed {
-		if end-from == 1 {
-			return search{}, errMayBeMarker
-		}
 		return search{offset: from, found: from < end}, nil
 	}
 	err := s.advance(ctx, records, end)
@@ -242,6 +239,26 @@ func (t *Tracker) firstRecord(
 	}
 	state.searches[from] = s
 	return s, err
+}
+
+// FirstKnown returns the first offset from one on that earlier searches have not found to lack a record, and whether
+// they have found one there. It reads no file, so it also knows of offsets that have been deleted since.
+func (t *Tracker) FirstKnown(tp wire.TopicPartition, offset int64) (first int64, isRecord bool) {
+	p := t.replicas.Partition(tp)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	state := t.mu.tracked[p]
+	for state != nil {
+		s, known := state.searches[offset]
+		if !known || s.offset == offset && !s.found {
+			break
+		}
+		if s.found {
+			return s.offset, true
+		}
+		offset = s.offset
+	}
+	return offset, false
 }
 
 // hasTraffic reports whether clients have written or read a topic here since the broker started.
