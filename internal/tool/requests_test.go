@@ -75,8 +75,9 @@ func TestPagesHaveTheTableOfAdministrativeRequests(t *testing.T) {
 // A command is audited if it is marked with Changes, so one that needs the right to change must be.
 func TestEveryCommandThatChangesAnythingIsAudited(t *testing.T) {
 	privilegedReads := []string{"backup.list", "mirror.preview", "restore.access", "restore.cluster-access", "restore.preview", "debug.collect"}
-	readsBetweenBrokers := strings.Fields(`controller.list-reassignments controller.sync cut.offsets fsync.settings history.backlog mirror.bounds
-		mirror.check mirror.defaults mirror.groups mirror.report mirror.shares mirror.writes notify.state release restore.defaults teams.bytes`)
+	readsBetweenBrokers := strings.Fields(`controller.list-reassignments controller.sync cut.offsets fsync.settings history.backlog history.handover
+		mirror.bounds mirror.check mirror.defaults mirror.groups mirror.report mirror.shares mirror.writes
+		notify.state release restore.defaults teams.bytes`)
 	for _, c := range command.All() {
 		mayChange := !slices.Contains([]command.Access{command.Describe, command.DescribeAndDescribeConfigs, command.Anyone}, c.Access)
 		switch {

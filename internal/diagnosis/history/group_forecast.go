@@ -37,18 +37,16 @@ const (
 // Its times are those of a monotonic clock, so a wall clock that jumps neither raises nor ends a problem.
 type groupForecast struct {
 	scaled    func(time.Duration) time.Duration
-	now, step time.Duration // of the latest check, and since the one before
+	now       time.Duration
+	wallMs    int64         // now, by the cluster's clock
+	checkedAt time.Duration // the latest check
+	step      time.Duration // since the one before
 	groups    map[string]*watchedGroup
 	sampled   []*watchedGroup // in the latest check, in the order of its queries
-	// losses are by group and topic. They outlast a group's absence, as while another broker coordinates it.
-	losses map[string]map[string]loss
-}
 
-// loss is the records that a group has lost in a topic. The topic is "" if it is one of a share group's several.
-type loss struct {
-	group, topic string
-	records      int64
-	at           time.Duration // the last time
+	// These are by group, and include the copies from other brokers. See group_handover.go.
+	losses map[string]map[string]lossTotal // and by topic
+	notes  map[string]groupNote
 }
 
 type watchedGroup struct {
@@ -76,6 +74,7 @@ type position struct {
 	start       int64 // of the log, as of the previous check; negative if that is unknown
 	firstRecord int64 // the latest offset at which a record was seen waiting
 	claims      []int64
+	oldest      waitingRecord // as of the latest search
 
 	activeAt time.Duration // when the group last committed in the topic, or had members that read it
 	waited   time.Duration // for how long records have waited for a commit that was expected
@@ -94,8 +93,13 @@ type position struct {
 }
 
 func newGroupForecast(scaled func(time.Duration) time.Duration) *groupForecast {
-	return &groupForecast{scaled: scaled, groups: map[string]*watchedGroup{}, losses: map[string]map[string]loss{}}
+	return &groupForecast{
+		scaled: scaled, groups: map[string]*watchedGroup{},
+		losses: map[string]map[string]lossTotal{}, notes: map[string]groupNote{},
+	}
 }
+
+func (f *groupForecast) setTime(now time.Duration, wallMs int64) { f.now, f.wallMs = now, wallMs }
 
 // isWithin reports whether a time is less than a period ago.
 func (f *groupForecast) isWithin(period, at time.Duration) bool { return f.now-at < f.scaled(period) }
@@ -110,7 +114,8 @@ func (f *groupForecast) rebalances(id string) int64 {
 // observe takes the groups at a time, and returns what to ask the leaders. Unless the samples are complete,
 // a group that they lack keeps its state. wallMs is now by the clock that stamps commits.
 func (f *groupForecast) observe(samples []group.Progress, isComplete bool, now time.Duration, wallMs int64) []query {
-	f.now, f.step = now, min(now-f.now, f.scaled(longestStep))
+	f.setTime(now, wallMs)
+	f.checkedAt, f.step = now, min(now-f.checkedAt, f.scaled(longestStep))
 	f.sampled = f.sampled[:0]
 	queries := make([]query, 0, len(samples))
 	for i := range samples {
@@ -121,14 +126,14 @@ func (f *groupForecast) observe(samples []group.Progress, isComplete bool, now t
 
 		g := f.groups[sample.ID]
 		if g == nil {
-			g = &watchedGroup{id: sample.ID, lastMemberAt: never, commits: [2]time.Duration{never, never}}
+			g = f.takeOver(sample.ID)
 			f.groups[sample.ID] = g
 		}
 		f.observeMembers(g, sample)
 		f.observePositions(g, sample, wallMs)
 		f.sampled = append(f.sampled, g)
 		for j := range g.positions {
-			queries = append(queries, g.queryFor(&g.positions[j]))
+			queries = append(queries, g.queryFor(&g.positions[j], f.step))
 		}
 	}
 
@@ -231,10 +236,13 @@ func (f *groupForecast) timeOfCommit(committedMs, wallMs int64) time.Duration {
 	return f.now - time.Duration(max(0, agoMs))*time.Millisecond
 }
 
-func (g *watchedGroup) queryFor(p *position) query {
+func (g *watchedGroup) queryFor(p *position, step time.Duration) query {
 	q := query{Topic: p.Topic, Partition: p.Partition, Offset: max(p.Offset, p.settled), IsShare: g.isShare, Claims: p.claims}
 	if p.isUnknown || p.isLeft {
 		q.Offset = -1
+	}
+	if p.oldest.Age > 0 {
+		q.Oldest = waitingRecord{Offset: p.oldest.Offset, Age: p.oldest.Age + step}
 	}
 	if g.isShare || len(p.claims) > 0 {
 		q.Group = g.id
@@ -258,7 +266,7 @@ func (f *groupForecast) judge(backlogs []backlog) (losses []loss) {
 	}
 
 	for _, l := range losses {
-		f.remember(l)
+		f.addLoss(l)
 	}
 	return losses
 }
@@ -284,7 +292,7 @@ func (f *groupForecast) judgePosition(g *watchedGroup, p *position, b *backlog, 
 		f.judgeWait(g, p, b, isBusy)
 	}
 
-	l := loss{group: g.id, topic: p.Topic, at: f.now}
+	l := loss{group: g.id, topic: p.Topic}
 	if g.isShare {
 		l.records = g.countDropped(b)
 		if g.positions[0].Topic != g.positions[len(g.positions)-1].Topic {
@@ -295,13 +303,13 @@ func (f *groupForecast) judgePosition(g *watchedGroup, p *position, b *backlog, 
 	l.records = f.countSkipped(g, p, b)
 	passed := f.countPassed(g, p, b)
 
-	// Each coordinator finds the commit of a stopped group below the start again. That is a warning, but no new event.
+	// The previous coordinator may have recorded this loss after its last note. So it is no new event.
 	if p.isInherited && passed > 0 {
-		f.remember(loss{group: g.id, topic: p.Topic, records: passed, at: f.now})
+		f.addLoss(loss{group: g.id, topic: p.Topic, records: passed})
 	} else {
 		l.records += passed
 	}
-	p.isInherited = p.isInherited && p.start < 0 // countPassed needs two checks
+	p.isInherited = false
 	p.settle(b)
 	return l
 }
@@ -316,6 +324,8 @@ func (f *groupForecast) isStuck(p *position) bool { return p.waited >= f.scaled(
 
 // judgeWait decides whether a position is stalled or near the retention.
 func (f *groupForecast) judgeWait(g *watchedGroup, p *position, b *backlog, isBusy bool) {
+	p.oldest = waitingRecord{Offset: b.First, Age: b.Age}
+
 	// The wait counts only while a commit is expected. A nightly job's records have waited for a day when it starts.
 	isExpected := g.isService || f.isWithin(restartTime, g.lastMemberAt)
 	switch {
@@ -341,8 +351,9 @@ func (f *groupForecast) judgeWait(g *watchedGroup, p *position, b *backlog, isBu
 
 // countPassed is the coordinator's witness of a loss: a commit below the log's start.
 func (f *groupForecast) countPassed(g *watchedGroup, p *position, b *backlog) int64 {
-	// The loss in a position that is new to this broker was counted before it restarted.
-	if _, isCounted := f.losses[g.id][p.Topic]; isCounted && p.start < 0 {
+	// What was deleted while another coordinator watched has been counted, or it had no records, as an aborted tail.
+	isCounted := p.isInherited || f.losses[g.id][p.Topic].Records > 0
+	if isCounted && p.start < 0 {
 		p.settled = max(p.settled, b.Start)
 	}
 
@@ -424,24 +435,4 @@ func (p *position) settle(b *backlog) {
 	if b.First > p.Offset {
 		p.settled = max(p.settled, b.First)
 	}
-}
-
-// remember adds a loss to the earlier ones of its group and topic.
-func (f *groupForecast) remember(l loss) {
-	topics := f.losses[l.group]
-	if topics == nil {
-		topics = map[string]loss{}
-		f.losses[l.group] = topics
-	}
-	if earlier, found := topics[l.topic]; found {
-		l.records, l.at = l.records+earlier.records, max(l.at, earlier.at)
-	}
-	topics[l.topic] = l
-}
-
-func (f *groupForecast) expireLosses() {
-	maps.DeleteFunc(f.losses, func(_ string, topics map[string]loss) bool {
-		maps.DeleteFunc(topics, func(_ string, l loss) bool { return !f.isWithin(lossTime, l.at) })
-		return len(topics) == 0
-	})
 }

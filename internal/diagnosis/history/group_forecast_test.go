@@ -82,6 +82,12 @@ func TestHealthyGroupsRaiseNoWarning(t *testing.T) {
 			g.leave()
 			w.run(day)
 		}},
+		{"a deleted aborted tail, after a restart", time.Hour, func(w *groupWorld, _ *worldGroup) {
+			w.writeHidden(50)
+			w.run(2 * time.Hour)
+			w.restart()
+			w.run(time.Hour)
+		}},
 		{"a deleted marker, after a restart", time.Hour, func(w *groupWorld, g *worldGroup) {
 			w.writeHidden(1)
 			w.run(2 * time.Hour)
@@ -283,28 +289,10 @@ func TestARecalledLossIsNotCountedAgain(t *testing.T) {
 	w.run(2 * time.Hour)
 
 	w.restart()
-	w.forecast.remember(loss{group: "billing", topic: "orders", records: 100, at: w.now - time.Hour})
+	w.forecast.adoptTotal(lossTotal{Group: "billing", Topic: "orders", Records: 100, ChangedMs: w.wall().Add(-time.Hour).UnixMilli(), IsRecalled: true})
+	w.want() // the group may have been deleted
 	w.run(time.Hour)
 	w.want(`group-lost-records: group "billing" has lost 100 unread records`)
-}
-
-func TestANewCoordinatorWarnsOfAnEarlierLossButRecordsOnlyLaterOnes(t *testing.T) {
-	w, _ := newGroupWorld(t, 7*day)
-	w.write(100)
-	w.start = 30 // before the first check
-	w.run(time.Hour)
-	for range 3 {
-		w.restart()
-		w.run(time.Hour)
-		w.want(`group-lost-records: group "billing" has lost 30 unread records`)
-	}
-
-	w.start = 50
-	w.run(time.Hour)
-	w.want(`group-lost-records: group "billing" has lost 50 unread records`)
-	if w.recorded != 50 {
-		t.Errorf("lost records in the events = %d, want 50", w.recorded)
-	}
 }
 
 func TestAQueueLosesWhatItsLeaderDrops(t *testing.T) {
@@ -354,7 +342,7 @@ func TestTheCommandForAGroupIsSafeWithAnyName(t *testing.T) {
 		"a\x1b[2J\n":    "",
 		"\xff":          "",
 	} {
-		if got := explainGroup(id, "").CommandLine(problem.Connection{}); got != want {
+		if got := groupCommand(id, problem.Remedy{Command: []string{"why"}}).CommandLine(problem.Connection{}); got != want {
 			t.Errorf("command for %q = %q, want %q", id, got, want)
 		}
 	}
@@ -363,6 +351,7 @@ func TestTheCommandForAGroupIsSafeWithAnyName(t *testing.T) {
 func TestRequestsForBacklogsFitTheLimit(t *testing.T) {
 	longest := query{
 		Topic: strings.Repeat("t", 249), Partition: 1 << 30, IsShare: true, Offset: 1 << 62, Claims: slices.Repeat([]int64{1 << 62}, maxSkips),
+		Oldest: waitingRecord{Offset: 1 << 62, Age: 1 << 62},
 	}
 	for _, id := range []string{"g", strings.Repeat("\x00", 32767)} {
 		longest.Group = id
@@ -390,6 +379,7 @@ func TestACheckOfLaggingGroupsAllocatesNothingForEach(t *testing.T) {
 		f.observe(samples, true, f.now+checkInterval, 1)
 		f.judge(backlogs)
 		f.problems()
+		f.handover()
 		lags = f.highestLags(2)
 	})
 	if allocations > 20 {

@@ -16,15 +16,16 @@ const mostTopics = 10
 
 // affected is the records that one of a group's problems concerns in a topic.
 type affected struct {
-	topic   string
-	records int64
-	raise   []string
+	topic    string
+	records  int64
+	raise    []string
+	furthest *position // behind, if the problem is of positions
 }
 
-// problems returns those of the latest check, one for each code, group and topic.
+// problems returns the stalls and the nearing retentions of the latest check, one for each code, group and topic.
 func (f *groupForecast) problems() (all []problem.Problem) {
 	for _, g := range f.groups {
-		var stalled, near, lost []affected
+		var stalled, near []affected
 		for i := range g.positions {
 			p := &g.positions[i]
 			if p.isStalled {
@@ -34,18 +35,28 @@ func (f *groupForecast) problems() (all []problem.Problem) {
 				near = addPosition(near, p)
 			}
 		}
-		for _, l := range f.losses[g.id] {
-			lost = append(lost, affected{topic: l.topic, records: l.records})
-		}
 
 		for _, a := range mostAffected(stalled) {
-			all = append(all, stalledProblem(g.id, a))
+			all = append(all, f.stalledProblem(g, a))
 		}
 		for _, a := range mostAffected(near) {
 			all = append(all, nearRetentionProblem(g.id, a))
 		}
+	}
+	return all
+}
+
+// lossProblems returns the losses of all groups, also of those that other brokers coordinate.
+func (f *groupForecast) lossProblems() (all []problem.Problem) {
+	for id, topics := range f.losses {
+		var lost []affected
+		for _, t := range topics {
+			if t.Records > 0 && !t.IsRecalled {
+				lost = append(lost, affected{topic: t.Topic, records: t.Records})
+			}
+		}
 		for _, a := range mostAffected(lost) {
-			all = append(all, lostRecordsProblem(g.id, a))
+			all = append(all, lostRecordsProblem(id, a))
 		}
 	}
 	return all
@@ -62,6 +73,9 @@ func addPosition(topics []affected, p *position) []affected {
 	if p.unread >= a.records || a.raise == nil {
 		a.raise = p.raise
 	}
+	if a.furthest == nil || p.unread > a.furthest.unread {
+		a.furthest = p
+	}
 	a.records += p.unread
 	return topics
 }
@@ -73,9 +87,24 @@ func mostAffected(topics []affected) []affected {
 	return topics[:min(len(topics), mostTopics)]
 }
 
-func stalledProblem(id string, a affected) problem.Problem {
-	cause := fmt.Sprintf("group %q commits no progress, and has %s waiting in topic %q", id, prose.Count(a.records, "record"), a.topic)
-	return survey.GroupStalled.New(groupResource(id), cause, explainGroup(id, "Start or repair its consumers."))
+func (f *groupForecast) stalledProblem(g *watchedGroup, a affected) problem.Problem {
+	cause := fmt.Sprintf("group %q commits no progress, and has %s waiting in topic %q", g.id, prose.Count(a.records, "record"), a.topic)
+	if !f.isWithin(restartTime, g.lastMemberAt) {
+		return survey.GroupStalled.New(groupResource(g.id), cause, groupCommand(g.id, problem.Remedy{
+			Text:    "Start its consumers. If the application is gone for good, the command deletes the group.",
+			Loss:    "The command deletes the group's offsets in all topics.",
+			Command: []string{"groups", "delete"},
+		}))
+	}
+
+	p := a.furthest
+	return survey.GroupStalled.New(groupResource(g.id), cause, groupCommand(g.id, problem.Remedy{
+		Text: "Repair its consumers: barnabas why --group names the cause. " +
+			"If they fail on the first waiting record, stop them, run the command, and start them again.",
+		Loss: "With the command, the group never reads that record.",
+		Command: slices.Concat([]string{"groups", "reset-offsets"}, optionWords("--topic", fmt.Sprint(p.Topic, ":", p.Partition)),
+			[]string{"--to-offset", fmt.Sprint(p.oldest.Offset + 1), "--execute"}),
+	}))
 }
 
 func nearRetentionProblem(id string, a affected) problem.Problem {
@@ -92,20 +121,21 @@ func lostRecordsProblem(id string, a affected) problem.Problem {
 		cause += fmt.Sprintf(" of topic %q", a.topic)
 	}
 	cause += " to retention or a deletion"
-	const advice = "Only a backup or their producer can bring the records back. The warning ends 24 hours after the last loss."
-	return survey.GroupLostRecords.New(groupResource(id), cause, explainGroup(id, advice))
+	return survey.GroupLostRecords.New(groupResource(id), cause, groupCommand(id, problem.Remedy{
+		Text: "Only a backup or their producer can bring the records back. The warning ends 24 hours after the last loss. " +
+			"The command says whether the group still lags, and why.",
+		Command: []string{"why"},
+	}))
 }
 
-// explainGroup returns a remedy whose command names the cause of a group's lag.
-func explainGroup(id, advice string) problem.Remedy {
+// groupCommand adds a group to a remedy's command.
+func groupCommand(id string, r problem.Remedy) problem.Remedy {
 	// No quoting for a POSIX shell keeps control characters from the terminal.
 	if !survey.IsPrintable(id) {
-		return problem.Remedy{Text: advice}
+		return problem.Remedy{Text: "The group's name cannot be printed in a command. Follow the runbook."}
 	}
-	return problem.Remedy{
-		Text:    advice + " The command says whether the group lags, and why.",
-		Command: slices.Concat([]string{"why"}, optionWords("--group", id)),
-	}
+	r.Command = slices.Concat(r.Command, optionWords("--group", id))
+	return r
 }
 
 // optionWords keeps a name that begins with a hyphen from being taken for an option.

@@ -1,6 +1,8 @@
 package history
 
 import (
+	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -21,6 +23,7 @@ var ordersPartition = wire.TopicPartition{Topic: "orders"}
 type groupWorld struct {
 	t        *testing.T
 	forecast *groupForecast
+	peer     *groupForecast // another broker's, which coordinates no group
 	now      time.Duration
 	wallSkew time.Duration // of the coordinator's wall clock
 
@@ -32,6 +35,7 @@ type groupWorld struct {
 	// The leader sets these in its backlogs, unless it is silent.
 	isSilent, isCopy, isBusy bool
 	deleted                  int64
+	leaderStart              time.Duration // before which the leader knows no ages
 
 	groups []*worldGroup
 	// betweenSamples, if set, runs after a check has sampled the groups, and before it asks the leader.
@@ -54,7 +58,7 @@ type worldGroup struct {
 // newGroupWorld returns a world whose first group has committed offset 0 of the empty partition, and has no members.
 func newGroupWorld(t *testing.T, retention time.Duration) (*groupWorld, *worldGroup) {
 	w := &groupWorld{
-		t: t, forecast: newGroupForecast(realTime), raised: map[problem.Code]bool{},
+		t: t, forecast: newGroupForecast(realTime), peer: newGroupForecast(realTime), raised: map[problem.Code]bool{},
 		config: config.Topic{Delete: true, RetentionMs: retention.Milliseconds(), RetentionBytes: -1},
 	}
 	return w, w.addGroup("billing")
@@ -131,6 +135,7 @@ func (w *groupWorld) check() {
 		samples = append(samples, sample)
 	}
 	queries := w.forecast.observe(samples, true, w.now, w.wall().UnixMilli())
+	w.forecast.reviewLosses(func(string) bool { return true })
 	if w.betweenSamples != nil {
 		w.betweenSamples()
 	}
@@ -144,9 +149,31 @@ func (w *groupWorld) check() {
 	for _, l := range w.forecast.judge(backlogs) {
 		w.recorded += l.records
 	}
-	for _, p := range w.forecast.problems() {
+	for _, p := range w.problems() {
 		w.raised[p.Code] = true
 	}
+}
+
+func (w *groupWorld) problems() []problem.Problem {
+	return slices.Concat(w.forecast.problems(), w.forecast.lossProblems())
+}
+
+// copyHandover has one broker ask another.
+func (w *groupWorld) copyHandover(from, to *groupForecast) {
+	var h handover
+	encoded, err := json.Marshal(from.handover())
+	if err = errors.Join(err, json.Unmarshal(encoded, &h)); err != nil {
+		w.t.Fatal(err)
+	}
+	to.setTime(w.now, w.wall().UnixMilli())
+	to.adopt(&h)
+}
+
+// moveGroups makes the peer the coordinator. The previous one restarts, and becomes the peer.
+func (w *groupWorld) moveGroups() {
+	w.copyHandover(w.forecast, w.peer)
+	w.forecast, w.peer = w.peer, newGroupForecast(realTime)
+	w.copyHandover(w.forecast, w.peer)
 }
 
 func (w *groupWorld) describe(q query) backlog {
@@ -154,7 +181,7 @@ func (w *groupWorld) describe(q query) backlog {
 	b.Skips = w.skips.claim(ordersPartition, q.Group, q.Claims, w.monotonic(), claimTime)
 	for b.First = max(q.Offset, w.start); b.First < b.End; b.First++ {
 		if first := w.offsets[b.First]; first.isRecord {
-			b.Age = w.now - first.writtenAt + time.Millisecond
+			b.Age = q.ageOf(b.First, w.now-max(first.writtenAt, w.leaderStart)+time.Millisecond)
 			break
 		}
 	}
@@ -167,14 +194,14 @@ func (w *groupWorld) describe(q query) backlog {
 // restart gives the coordinator a forecast that knows nothing.
 func (w *groupWorld) restart() {
 	w.forecast = newGroupForecast(realTime)
-	w.forecast.now = w.now
+	w.forecast.setTime(w.now, w.wall().UnixMilli())
 }
 
 // want checks the present problems, each of which begins as "CODE: CAUSE" does.
 func (w *groupWorld) want(beginnings ...string) {
 	w.t.Helper()
 	var got []string
-	for _, p := range w.forecast.problems() {
+	for _, p := range w.problems() {
 		got = append(got, string(p.Code)+": "+p.Cause)
 	}
 	slices.Sort(got)

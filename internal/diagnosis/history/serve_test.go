@@ -144,6 +144,7 @@ func TestRecordsThatAConsumerAsksForAgainCountOnce(t *testing.T) {
 	fetch("sink", 0, 10, 100)
 	fetch("sink", 0, 10, 150)
 	fetch("sink", 1, 5, 10)
+	fetch("stopped at a marker", 0, 149, 150)
 	fetch("barnabas-ui", 0, 10, 150)
 
 	if events := r.ask(eventreq.Request{}).Events; len(events) != 1 || events[0].Count != 145 {

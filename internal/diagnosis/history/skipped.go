@@ -28,13 +28,14 @@ type lateFetch struct {
 	wire.TopicPartition
 	offset, start int64
 	user, client  string
+	isRecord      bool // a record is known to have been at the offset
 }
 
 // Skipped notes that a consumer asked for records that had been deleted. A fetch handler calls it, so it neither
 // waits nor allocates. The queue is only ever full of the repeats of consumers that do not reset.
 func (s *Service) Skipped(tp wire.TopicPartition, offset, start int64, user, client string) {
 	select {
-	case s.lateFetches <- lateFetch{tp, offset, start, user, client}:
+	case s.lateFetches <- lateFetch{TopicPartition: tp, offset: offset, start: start, user: user, client: client}:
 	default:
 	}
 }
@@ -45,6 +46,7 @@ func (s *Service) countSkips(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case k := <-s.lateFetches:
+			k.offset, k.isRecord = s.o.Forecast.Lag.FirstKnown(k.TopicPartition, k.offset)
 			s.countSkip(k)
 		}
 	}
@@ -53,6 +55,11 @@ func (s *Service) countSkips(ctx context.Context) {
 func (s *Service) countSkip(k lateFetch) {
 	// A person who looks at a topic loses nothing.
 	if clients.AdminClientID.MatchString(k.client) || k.client == "barnabas-ui" {
+		return
+	}
+
+	// Most clients stop at the marker that follows a transaction's last record.
+	if missed := k.start - k.offset; missed <= 0 || missed == 1 && !k.isRecord {
 		return
 	}
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/internal/diagnosis/survey"
@@ -12,6 +13,7 @@ import (
 	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -30,17 +32,23 @@ func (e *Explanation) addHistory(ctx context.Context, k *kgo.Client, r Report) {
 	}
 	e.Events = events.Latest(own)
 
+	var named events.Event
 	for _, line := range slices.Backward(e.Events) {
 		if line.IsLoss() {
+			named = line
 			e.Summary += fmt.Sprintf(" But on %s, %s.", time.UnixMilli(line.Time).Format("Jan 2 at 15:04"), line.Text)
-			return
+			break
 		}
 	}
 
-	// The warning needs only Describe on the group.
-	if !h.IsComplete() {
-		if cause := lossWarning(ctx, k, r); cause != "" {
+	// An event has only what one coordinator saw at one time, and that broker may be down.
+	// The warning has the whole loss, and needs only Describe on the group.
+	for _, cause := range lossWarnings(ctx, k, r) {
+		switch {
+		case !named.IsLoss():
 			e.Summary += fmt.Sprintf(" But %s.", cause)
+		case !strings.Contains(cause, " has lost "+prose.Count(named.Count, "unread record")):
+			e.Summary += fmt.Sprintf(" In all, %s.", cause)
 		}
 	}
 }
@@ -68,23 +76,23 @@ func skippedByMembers(ctx context.Context, k *kgo.Client, r Report, known *event
 	})
 }
 
-// lossWarning returns the cause of the group's warning, also of a silenced one, or "".
-func lossWarning(ctx context.Context, k *kgo.Client, r Report) string {
+// lossWarnings returns the causes of the group's warnings, also of silenced ones.
+func lossWarnings(ctx context.Context, k *kgo.Client, r Report) (causes []string) {
 	// For Kafka and earlier releases, the survey would describe the whole cluster, and could not find this warning.
 	probe, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 	if level, _ := survey.ExtensionLevel(probe, k.Broker(int(r.CoordinatorID))); level < wire.Level0_14 {
-		return ""
+		return nil
 	}
 
 	report, err := survey.FetchWithin(ctx, k, warningTimeout)
 	if err != nil {
-		return ""
+		return nil
 	}
 	for _, f := range report.Findings {
 		if f.Code == survey.GroupLostRecords.Code && f.Resource == (problem.Resource{Kind: problem.KindGroup, Name: r.Group}) {
-			return f.Cause
+			causes = append(causes, f.Cause)
 		}
 	}
-	return ""
+	return causes
 }

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -30,6 +31,7 @@ var twentyTimesFaster = fixture.With("history.interval.ms=500", "log.retention.c
 type night struct {
 	*fixture.Secured
 	t                        *testing.T
+	posts                    *receiver
 	bob, carol, shop, loader fixture.User
 }
 
@@ -39,7 +41,7 @@ func TestEventsExplainABadNight(t *testing.T) {
 	server := httptest.NewServer(posts)
 	t.Cleanup(server.Close)
 
-	n := &night{t: t, Secured: fixture.Init(t, 3, fixture.OnDisks(400), twentyTimesFaster, fixture.With("notify.url="+server.URL))}
+	n := &night{t: t, posts: posts, Secured: fixture.Init(t, 3, fixture.OnDisks(400), twentyTimesFaster, fixture.With("notify.url="+server.URL))}
 	const everything = "--operation All --topic clicks --group *"
 	n.bob, n.carol = addUser(n.Secured, "bob", everything), addUser(n.Secured, "carol", everything)
 	n.shop, n.loader = addUser(n.Secured, "shop", everything), addUser(n.Secured, "loader", everything)
@@ -64,6 +66,9 @@ func TestEventsExplainABadNight(t *testing.T) {
 	if lines := strings.Count(output, "\n"); lines > 27 {
 		t.Errorf("the night takes %d lines, want about 20 and the peaks", lines)
 	}
+
+	// An event says "at least" if its broker was killed soon after the loss. The warnings have outlasted each kill.
+	n.Succeeds("status", `group "billing" has lost`, `group "dashboard" has lost`)
 	posts.expectEachOnce(t, "disk-full", "group-lost-records", "broker-down")
 }
 
@@ -172,7 +177,8 @@ func (n *night) shortenTheRetention(dashboard *kgo.Client) {
 func (n *night) breakNodes() {
 	others := n.Via(n.Node(1), n.Node(2))
 	n.Node(3).Kill()
-	others.Await("events", "node 3 has been unreachable for 2", "broker 3 is missing (down)")
+	others.Await("events", "node 3 has been unreachable", "broker 3 is missing (down)")
+	real.Until(n.t, patience, "the post of broker-down", func() bool { return strings.Contains(n.posts.String(), "broker-down") })
 	n.Start(n.Node(3))
 	n.Run("status --wait=2m")
 
@@ -251,7 +257,10 @@ func (r *receiver) String() string {
 	return texts.String()
 }
 
-// expectEachOnce checks that no problem began twice without an end in between, and that some codes were posted.
+// recurring are the problems that each of the night's outages causes anew. A full disk also keeps a group from committing.
+var recurring = []string{"broker-down", "voter-down", "partition-under-replicated", "partition-under-min-isr", "group-stalled"}
+
+// expectEachOnce checks that some codes were posted, and that no problem began twice. Only a recurring one may, after its end.
 func (r *receiver) expectEachOnce(t *testing.T, codes ...string) {
 	t.Helper()
 	r.mu.Lock()
@@ -259,11 +268,15 @@ func (r *receiver) expectEachOnce(t *testing.T, codes ...string) {
 	lasts, posted := map[string]bool{}, map[string]bool{}
 	for _, p := range r.mu.posts {
 		for _, problem := range p.Ended {
-			delete(lasts, fmt.Sprint(problem))
+			if slices.Contains(recurring, problem.Code) {
+				delete(lasts, fmt.Sprint(problem))
+			} else if problem.Code == "group-lost-records" {
+				t.Errorf("the end of %v was posted, want it to last for a day", problem)
+			}
 		}
 		for _, problem := range p.Began {
 			if lasts[fmt.Sprint(problem)] {
-				t.Errorf("%v was posted again before its end, want it once", problem)
+				t.Errorf("%v was posted again, want it once", problem)
 			}
 			lasts[fmt.Sprint(problem)], posted[problem.Code] = true, true
 		}

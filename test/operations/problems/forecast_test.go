@@ -70,16 +70,15 @@ func TestEachForecastOfAGroupShowsEverywhereAndClears(t *testing.T) {
 		cause: func(o observer) {
 			o.CreateTopic("orders", 1)
 			o.Produce("orders", "a=", "b=", "c=")
-			o.Commit(hostile, "orders", 0, 1)
+			o.Commit(hostile, "orders", 0, 2)
 			member = join(o.User, hostile, "orders")
 		},
-		check: func(o observer, s status) {
-			passesStrict(o, s)
-			why := real.Run(t, patience, o.shell(s.find("group-stalled").CommandLine+" --interval 100ms"))
-			fixture.Contains(t, why, hostile, "orders-0")
-		},
+		check: passesStrict,
 		cure: func(o observer) {
-			fixture.Check(t, member.CommitRecords(o.Context(), &kgo.Record{Topic: "orders", Offset: 2, LeaderEpoch: -1}))
+			s := statusOf(t, o.User)
+			member.Close()
+			o.paste(s, "group-stalled")
+			o.AwaitCommitted(hostile, "orders", 3)
 		},
 	}, {
 		codes: []string{"group-near-retention"}, state: "healthy",
