@@ -80,6 +80,7 @@ func (b *Broker) openStorage(ctx context.Context) error {
 		CompactionLimit:  b.mirrors.CleanupLimit,
 		BackupLag:        b.backupLag,
 		RedoBytes:        b.redoBytes,
+		Gathering:        b.gathering,
 		MaxOpenFiles:     b.descriptors.Files,
 		Logger:           b.log.With("part", "storage"),
 	})

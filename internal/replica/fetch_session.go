@@ -85,6 +85,7 @@ type fetchRequest struct {
 	version  int16
 	mode     wire.FetchMode
 	wait     time.Duration
+	minBytes int32 // applies if it exceeds replica.fetch.min.bytes
 	maxBytes int32
 	gone     []forgotten
 }
@@ -93,6 +94,10 @@ type fetchRequest struct {
 func (f *fetcher) fetch(ctx context.Context) error {
 	now := time.Now()
 	wait := f.untilNext(fetchWait(now.Sub(f.joined), f.m.cluster.Config.Load().Duration("replica.fetch.wait.max.ms")))
+	gathering := f.response.gathering
+	if gathering.bytes > 0 {
+		wait = min(wait, gathering.wait)
+	}
 	ctx, ok := f.all.begin(ctx, f, inFlight{due: now.Add(wait), partitions: f.s.members, retry: f.failures > 0})
 	if !ok {
 		return nil // pending changes come first
@@ -110,6 +115,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 	full := f.s.epoch == 0
 	f.collect(full)
 	request := fetchRequest{version: version, wait: wait, maxBytes: f.responseBudget(), gone: f.collectGone(full)}
+	request.minBytes = int32(min(gathering.bytes, int64(request.maxBytes)))
 	if f.maxInFlight > 1 && version >= 12 {
 		request.mode = wire.FetchPlain
 	}
@@ -194,7 +200,7 @@ func (f *fetcher) appendFetch(b []byte, request fetchRequest) []byte {
 		w.Int32(f.m.o.BrokerID)
 	}
 	w.Int32(int32(request.wait.Milliseconds()))
-	w.Int32(c.Int32("replica.fetch.min.bytes"))
+	w.Int32(max(request.minBytes, c.Int32("replica.fetch.min.bytes")))
 	w.Int32(request.maxBytes)
 	w.Int8(0) // read_uncommitted
 	w.Int32(f.s.id)
@@ -362,6 +368,7 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 		f.s.include(c) // invariant 6
 	default:
 		d.offset = c.at.end
+		f.response.gathering.add(c.p.log.Gathering(), len(d.set))
 		f.handlePartition(c, code, d)
 	}
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"barnabas/internal/storage/gather"
 	"barnabas/internal/sys/wakeup"
 )
 
@@ -31,6 +32,21 @@ func fetchWait(sinceChange, configured time.Duration) time.Duration {
 	idle := wakeup.Toward(configured, configured/10)
 	idle = (idle + time.Millisecond - 1).Truncate(time.Millisecond)
 	return min(configured, idle, max(cancelDelay, sinceChange/2))
+}
+
+// gathering is what the next fetch asks its leader to wait for, so that the logs need fewer fsyncs. The
+// fetch itself is never delayed, since it acknowledges the previous response.
+type gathering struct {
+	bytes int64
+	wait  time.Duration
+}
+
+// add counts a partition that has just received so many bytes, and expects it to go on.
+func (g *gathering) add(plan gather.Plan, received int) {
+	if plan.Gathers(int64(received)) {
+		g.bytes += plan.Enough
+		g.wait = max(g.wait, plan.Wait)
+	}
 }
 
 // inFlight describes a fetch that has been sent.

@@ -1,11 +1,14 @@
 package replica
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/storage"
+	"barnabas/internal/storage/gather"
 	"barnabas/internal/sys/vfs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,6 +40,34 @@ func TestBurstOfNewPartitionsKeepsTheFetchSession(t *testing.T) {
 		// The configured wait returns, and such a fetch is canceled for a new partition.
 		s.untilFetches(func(r *kmsg.FetchRequest) bool { return r.MaxWaitMillis == 500 })
 		join(20)
+	})
+}
+
+func TestAFollowerThatGathersAcknowledgesAtOnceAndAsksForMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripted(t)
+		plan := gather.Plan{Batch: 500, Enough: 3000, Wait: 7 * time.Millisecond}
+		o := storage.Options{Dirs: []string{"/d"}, FS: vfs.NewMem(), Gathering: plan}
+		s.lead(followingWith(t, o, s, config.LatestIBP, "log.flush.visible.topics", ".*"), 0)
+		s.untilFetches(func(r *kmsg.FetchRequest) bool { return r.MaxWaitMillis == 500 })
+
+		acknowledgement := func(size int, end int64) *kmsg.FetchRequest {
+			began := time.Now()
+			s.append(1, strings.Repeat("v", size))
+			r := s.untilFetches(func(r *kmsg.FetchRequest) bool {
+				return len(r.Topics) == 1 && r.Topics[0].Partitions[0].FetchOffset == end
+			})
+			if took := time.Since(began); took != 0 {
+				t.Errorf("offset %d was acknowledged after %v, want at once", end, took)
+			}
+			return r
+		}
+		if r := acknowledgement(600, 1); r.MinBytes != 3000 || r.MaxWaitMillis != 7 {
+			t.Errorf("after a whole batch, min bytes = %d, max wait = %d ms; want 3000 and 7", r.MinBytes, r.MaxWaitMillis)
+		}
+		if r := acknowledgement(100, 2); r.MinBytes != 1 || r.MaxWaitMillis < 400 {
+			t.Errorf("after a small batch, min bytes = %d, max wait = %d ms; want 1 and about 500", r.MinBytes, r.MaxWaitMillis)
+		}
 	})
 }
 

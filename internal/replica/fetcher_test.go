@@ -333,7 +333,12 @@ func following(t *testing.T, s *scripted, ibp config.IBP, properties ...string) 
 
 func followingOn(t *testing.T, fsys vfs.FS, dir string, s *scripted, ibp config.IBP, properties ...string) *Manager {
 	t.Helper()
-	set := map[string]string{"broker.id": "1", "log.dirs": dir, "zookeeper.connect": "unused:1", "replica.fetch.backoff.ms": "50"}
+	return followingWith(t, storage.Options{Dirs: []string{dir}, FS: fsys}, s, ibp, properties...)
+}
+
+func followingWith(t *testing.T, o storage.Options, s *scripted, ibp config.IBP, properties ...string) *Manager {
+	t.Helper()
+	set := map[string]string{"broker.id": "1", "log.dirs": o.Dirs[0], "zookeeper.connect": "unused:1", "replica.fetch.backoff.ms": "50"}
 	for i := 0; i < len(properties); i += 2 {
 		set[properties[i]] = properties[i+1]
 	}
@@ -341,7 +346,8 @@ func followingOn(t *testing.T, fsys vfs.FS, dir string, s *scripted, ibp config.
 	if err != nil {
 		t.Fatal(err)
 	}
-	st, err := storage.Open(storage.Options{Dirs: []string{dir}, FS: fsys, Config: c, BrokerID: 1, ClusterID: "c"})
+	o.Config, o.BrokerID, o.ClusterID = c, 1, "c"
+	st, err := storage.Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -212,4 +212,5 @@ func (p *pipeline) responded(sent, received time.Time, held time.Duration, r res
 type responseSummary struct {
 	records   bool
 	throttled bool // some were for a throttled replica that is not in sync
+	gathering gathering
 }

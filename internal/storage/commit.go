@@ -27,10 +27,9 @@ func (l *Log) CommitEnd() int64 {
 // calls share an fsync. If that is the log's own, it holds one of the slots. ctx ends only the wait for that.
 func (l *Log) Commit(ctx context.Context, slots semaphore.Semaphore) error {
 	end := l.EndOffset()
-	if l.commitShared(end) {
-		return nil
-	}
-	return slots.Do(ctx, func() error { return l.commitAlone(end) })
+	return l.commit(end, func() error {
+		return slots.Do(ctx, func() error { return l.commitAlone(end) })
+	})
 }
 
 // syncForCommit returns once the records below an offset have the fsync that CommitEnd waits for, if
@@ -39,18 +38,26 @@ func (l *Log) syncForCommit(below int64) error {
 	if !l.flushFirst(l.config.Load()) {
 		return l.syncTransactions(below)
 	}
-	if l.commitShared(below) {
-		return nil
-	}
-	return l.commitAlone(below)
+	return l.commit(below, func() error { return l.commitAlone(below) })
 }
 
-// commitShared reports whether CommitEnd has reached an offset, after trying the redo file.
-func (l *Log) commitShared(offset int64) bool {
-	if w := l.dir().redo.writer.Load(); w != nil && l.CommitEnd() < offset && l.mayShareFsync() {
-		w.share(l)
+// commit brings CommitEnd to an offset: through the redo file if it can, and otherwise by calling alone.
+func (l *Log) commit(offset int64, alone func() error) error {
+	if l.CommitEnd() >= offset {
+		return nil
 	}
-	return l.CommitEnd() >= offset
+
+	file := &l.dir().redo
+	if w := file.writer.Load(); w != nil {
+		defer file.meter.End(file.meter.Begin())
+		if l.mayShareFsync() {
+			w.share(l)
+		}
+	}
+	if l.CommitEnd() >= offset {
+		return nil
+	}
+	return alone()
 }
 
 // commitAlone fsyncs the log itself.

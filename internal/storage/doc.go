@@ -15,6 +15,7 @@
 //	snapshot       the files of producer snapshots
 //	rollmark       the mark that lets a log roll without an fsync
 //	redo           the file through which logs share an fsync, and its markers
+//	gather         when logs gather batches instead
 //	listing        writing the manifest and its journal
 //	disk           whether a log directory is online, and how it is synced
 //	space          its free space
@@ -48,6 +49,7 @@
 //	flushing           flush.go flush_quiet.go fsync_before_ack.go fsync_flags.go commit.go writeback.go
 //	                   first_indexes.go
 //	shared fsyncs      redo_file.go redo_write.go redo_log.go redo_replay.go redo_erase.go
+//	                   gather.go
 //	periodic work      background.go
 //	loading            load.go loader.go recover.go lastbatch.go spans_import.go
 //	restarts and loss  previous_run.go pagecache.go listed_logs.go

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/gather"
 	"barnabas/internal/storage/leaderepoch"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/storage/segment"
@@ -68,6 +69,8 @@ type Options struct {
 	// RedoBytes is the size of the file through which the logs of a directory share their fsyncs, if all
 	// topics need those; 0 means none. The previous run's file is replayed either way.
 	RedoBytes int64
+	// Gathering, if set, replaces what package gather would decide. It is for tests.
+	Gathering gather.Plan
 	// Assigned reports whether a partition belongs on this broker, or may. Open asks it if the redo file has
 	// records of a log that is missing, and sets those aside. nil means that all do.
 	Assigned func(tp wire.TopicPartition, topicID wire.UUID) bool

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/storage/checkpoint"
+	"barnabas/internal/storage/gather"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/redo"
 	"barnabas/internal/storage/worklist"
@@ -37,6 +38,8 @@ type redoFile struct {
 	// The file is created once it would have paid for itself.
 	alone    atomic.Int32 // the commits in progress that fsync one log
 	overlaps atomic.Int64 // how many of those have found another
+
+	meter gather.Meter // of the commits since the file came into use
 
 	filled *worklist.Queue[redoHalf] // its signal also asks for the creation, and for the eraser
 	eraser redoEraser

@@ -20,6 +20,7 @@ type redoState struct {
 	segment    *segment.Segment // the only one that the marker's entries may belong to
 	durable    int64            // so many of its bytes survive a power loss
 	hasEntries bool             // the marker may have some
+	gathered   chan struct{}    // closing it ends Gather; or nil
 }
 
 // pendingEntry is an entry whose write has not ended.
@@ -31,13 +32,18 @@ type pendingEntry struct {
 	end     int64 // the offset after its records
 }
 
-// owedLocked returns the bytes of the log's next entry, or 0 if it can have none.
-func (l *Log) owedLocked() int {
+// undurableLocked returns the bytes that wait for a commit, or 0 if no entry could continue the durable ones.
+func (l *Log) undurableLocked() int64 {
 	s := &l.mu.redo
 	if s.segment == nil || s.segment != l.segments.Active() {
 		return 0
 	}
-	if bytes := s.segment.Size.Load() - s.durable; bytes <= maxEntry {
+	return s.segment.Size.Load() - s.durable
+}
+
+// owedLocked returns the bytes of the log's next entry, or 0 if it can have none.
+func (l *Log) owedLocked() int {
+	if bytes := l.undurableLocked(); bytes <= maxEntry && !l.Gathering().Gathers(bytes) {
 		return int(bytes)
 	}
 	return 0
@@ -82,6 +88,7 @@ func (e *pendingEntry) appendTo(entries []byte) ([]byte, error) {
 // written counts a durable entry, unless its marker was given up since beginEntry.
 func (e *pendingEntry) written() {
 	l := e.log
+	l.dir().redo.meter.Copied(int64(e.bytes))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := &l.mu.redo; s.marker == e.Marker {
@@ -116,6 +123,9 @@ func (l *Log) syncAndAllowEntries() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := &l.mu.redo
+	if s.segment == active {
+		l.dir().redo.meter.Synced(max(size-s.durable, 0))
+	}
 	s.marker, s.segment, s.durable = marker, active, max(s.durable, size)
 	return nil
 }

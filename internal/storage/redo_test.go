@@ -327,7 +327,7 @@ func TestAnEntryThatOverlapsATruncationCountsForNothing(t *testing.T) {
 			return nil
 		})
 		write("old")
-		go b.l.commitShared(3)
+		go b.l.dir().redo.writer.Load().share(b.l)
 		synctest.Wait()
 
 		must(t, b.l.TruncateTo(1))

@@ -59,7 +59,8 @@ func (d *logDir) writeBack() {
 		if d.Online() {
 			size := g.seg.Size.Load()
 			g.log.reserveAhead(g.seg, ref, size)
-			if whole := size &^ (writebackAlign - 1); whole > 0 {
+			// The fsyncs of a log that gathers come sooner, and their writes would only be split.
+			if whole := size &^ (writebackAlign - 1); whole > 0 && d.redo.meter.Plan().Wait == 0 {
 				_ = d.FailOn(ref.File.StartWriteback(whole))
 			}
 		}

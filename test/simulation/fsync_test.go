@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/storage/gather"
 	"barnabas/internal/zk/znode"
 )
 
@@ -31,6 +33,15 @@ func fsyncOfSeed(seed uint64) fsyncMode {
 		return defaultFsync()
 	}
 	return fsyncMode{}
+}
+
+// gatheringOfSeed has the logs of odd seeds gather, which no simulated load would make them do. The sizes fit
+// the simulation's batches, so that some of them gather and others go into the redo file.
+func gatheringOfSeed(seed uint64) gather.Plan {
+	if seed%2 == 0 && os.Getenv("BARNABAS_SIMULATION_GATHERING") != "always" {
+		return gather.Plan{}
+	}
+	return gather.Plan{Batch: 200, Enough: 1000, Wait: 10 * time.Millisecond}
 }
 
 // defaultFsync has the values of a broker on the embedded ZooKeeper without any property. The

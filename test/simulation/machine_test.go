@@ -136,7 +136,7 @@ func (m *machine) launchLocked() {
 		FS: processFS{vfs.NewFaulty(m.disk, p.beforeIO), m, m.disk}, Listen: p.net.Listen, Dial: p.net.Dial,
 		BootID: fmt.Sprintf("boot-%d-%d", m.host, m.boots), Now: m.now, TierStore: m.w.remote.store(),
 		Backup: m.w.backups.settings(), ClockValidFrom: time.Unix(0, 0), // synctest's clock begins in 2000
-		ZooKeeperBatchSize: m.w.batchSize, RedoBytes: 2 * redo.MinSize,
+		ZooKeeperBatchSize: m.w.batchSize, RedoBytes: 2 * redo.MinSize, Gathering: m.w.gathering,
 	}
 	m.w.running.Go(func() { p.run(o) })
 }
