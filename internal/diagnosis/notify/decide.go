@@ -35,6 +35,11 @@ type ledger struct {
 	Messages int64            `json:"messages"`
 	Checks   int64            `json:"checks"`
 	Entries  map[string]entry `json:"entries,omitempty"` // by keyOf
+
+	// Author numbers this broker's decisions. It is random, so that a broker that has lost its file reuses no number.
+	Author uint32 `json:"author"`
+	// Known has the number of each author's last decision that the ledger includes.
+	Known map[uint32]int64 `json:"known,omitempty"`
 }
 
 // entry is one problem of one resource.
@@ -43,19 +48,16 @@ type entry struct {
 	Reporter int32 `json:"reporter"`
 	Due      bool  `json:"due,omitempty"`
 	Posted   bool  `json:"posted,omitempty"`
-	Seen     int   `json:"seen,omitempty"`   // checks that found it, until it was due
-	Absent   int   `json:"absent,omitempty"` // checks in a row that did not
+	// Decision has made it due, or posted it.
+	Decision decision `json:"decision,omitzero"`
+	Seen     int      `json:"seen,omitempty"`   // checks that found it, until it was due
+	Absent   int      `json:"absent,omitempty"` // checks in a row that did not
 	// Restarts are the brokers whose restart has made Seen begin again.
 	Restarts []int32 `json:"restarts,omitempty"`
 }
 
 // keyOf leaves out the cause, whose figures change while a problem lasts.
 func keyOf(p problem.Problem) string { return string(p.Code) + " " + p.Resource.String() }
-
-// supersedes reports whether l continues the same receiver's ledger further than other does.
-func (l ledger) supersedes(other ledger) bool {
-	return l.Receiver == other.Receiver && cmp.Or(cmp.Compare(l.Messages, other.Messages), cmp.Compare(l.Checks, other.Checks)) > 0
-}
 
 // report is one broker's part of a check.
 type report struct {
@@ -75,7 +77,8 @@ func (r report) isReliable() bool {
 
 // observe returns the ledger after one check.
 func (l ledger) observe(reports []report) ledger {
-	next := ledger{Receiver: l.Receiver, Messages: l.Messages, Checks: l.Checks + 1, Entries: map[string]entry{}}
+	next := l
+	next.Checks, next.Entries = l.Checks+1, map[string]entry{}
 	found := entriesOf(reports)
 
 	unreliable := map[int32]bool{}
@@ -97,9 +100,14 @@ func (l ledger) observe(reports []report) ledger {
 	for key, now := range found {
 		e, known := l.Entries[key]
 		isOfCluster := now.Resource.Kind == problem.KindCluster || now.Resource.Kind == problem.KindNode
-		if known || isOfCluster || len(l.Entries) < maxEntries {
-			next.Entries[key] = e.seenAs(now, reports)
+		if !known && !isOfCluster && len(l.Entries) >= maxEntries {
+			continue
 		}
+		seen := e.seenAs(now, reports)
+		if seen.Due && !e.Due {
+			seen.Decision = next.newDecision()
+		}
+		next.Entries[key] = seen
 	}
 	return next
 }
@@ -181,7 +189,8 @@ func (l ledger) decide() (news, ledger) {
 	}
 
 	n := news{first: l.Messages == 0}
-	after := ledger{Receiver: l.Receiver, Messages: l.Messages + 1, Checks: l.Checks, Entries: maps.Clone(l.Entries)}
+	after := l
+	after.Messages, after.Entries = l.Messages+1, maps.Clone(l.Entries)
 	var lasting []survey.Finding
 	for key, e := range l.Entries {
 		if e.Absent == 0 {
@@ -193,7 +202,7 @@ func (l ledger) decide() (news, ledger) {
 		switch {
 		case !e.Posted && (e.Due || anyBegins && e.Absent == 0 && e.Seen >= 2):
 			n.began = append(n.began, e.Problem)
-			after.Entries[key] = entry{Problem: e.Problem, Reporter: e.Reporter, Absent: e.Absent, Due: true, Posted: true}
+			after.Entries[key] = entry{Problem: e.Problem, Reporter: e.Reporter, Absent: e.Absent, Due: true, Posted: true, Decision: after.newDecision()}
 		case e.Posted && anyEnds && e.Absent >= endChecks/2:
 			n.ended = append(n.ended, e.Problem)
 			delete(after.Entries, key)

@@ -5,6 +5,7 @@
 // a retry needs no queue, and nothing needs a quorum. The other brokers copy the ledger, to take over from there.
 //
 //	decide.go    what to post; no I/O
+//	merge.go     how two brokers' ledgers become one; no I/O
 //	message.go   the body of a post
 //	webhook.go   HTTP
 //	peers.go     the command between brokers, and who sends
@@ -21,4 +22,5 @@
 //  4. A problem does not end while the broker that reported it is silent.
 //  5. A missing or damaged file costs only a repeated message, and no check waits for its write.
 //  6. Without a URL, a broker starts no goroutine and writes no file.
+//  7. A posted problem leaves a ledger only when some broker has posted its end.
 package notify

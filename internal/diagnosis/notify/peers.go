@@ -90,10 +90,10 @@ func (n *Notifier) askAll(ctx context.Context, ids []int32) []*peerState {
 	return states
 }
 
-// adopt takes over a peer's ledger if that is further than this broker's.
+// adopt adds what a peer's ledger has to this broker's.
 func (n *Notifier) adopt(peer *peerState) {
-	if peer != nil && peer.Posts && peer.Ledger.supersedes(n.ledger) {
-		n.ledger = peer.Ledger
+	if peer != nil && peer.Posts {
+		n.ledger = n.ledger.merge(peer.Ledger)
 	}
 }
 

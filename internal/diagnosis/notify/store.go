@@ -2,7 +2,9 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"math/rand/v2"
 	"path/filepath"
 	"time"
 
@@ -16,18 +18,20 @@ const (
 	lastSave = time.Second
 )
 
-// load returns the furthest ledger of this receiver in any log directory. Without it, a restart of all brokers
+// load merges the ledgers of this receiver in all log directories. Without them, a restart of all brokers
 // would post every lasting problem again, and never the end of the others.
 func (n *Notifier) load() ledger {
-	furthest := ledger{Receiver: fingerprint(n.posts.url)}
+	loaded := ledger{Receiver: fingerprint(n.posts.url)}
 	for _, dir := range n.o.Dirs() {
 		var stored ledger
 		data, err := vfs.ReadFile(n.o.FS, filepath.Join(dir, ledgerFile), maxLedgerSize)
-		if err == nil && json.Unmarshal(data, &stored) == nil && stored.supersedes(furthest) { // invariant 5
-			furthest = stored
+		if err == nil && json.Unmarshal(data, &stored) == nil && stored.Receiver == loaded.Receiver { // invariant 5
+			loaded = loaded.merge(stored)
+			loaded.Author = cmp.Or(loaded.Author, stored.Author)
 		}
 	}
-	return furthest
+	loaded.Author = cmp.Or(loaded.Author, rand.Uint32())
+	return loaded
 }
 
 // startSaving starts the goroutine that writes the published ledger after each wake of n.changed. stop has it
@@ -71,11 +75,11 @@ func (n *Notifier) save(saved []byte) []byte {
 
 // withoutCounts leaves out what changes at each check, so that the file is written only when there is news.
 func (l ledger) withoutCounts() ledger {
-	// One check makes it supersede an empty ledger, even if its first message is still to be posted.
-	kept := ledger{Receiver: l.Receiver, Messages: l.Messages, Checks: 1, Entries: map[string]entry{}}
+	kept := l
+	kept.Checks, kept.Entries = 0, map[string]entry{}
 	for key, e := range l.Entries {
 		if e.Due {
-			kept.Entries[key] = entry{Problem: e.Problem, Reporter: e.Reporter, Due: true, Posted: e.Posted}
+			kept.Entries[key] = entry{Problem: e.Problem, Reporter: e.Reporter, Due: true, Posted: e.Posted, Decision: e.Decision}
 		}
 	}
 	return kept

@@ -209,11 +209,15 @@ func TestTheClusterOfInitPostsWithoutItsSenderAndWithoutAQuorum(t *testing.T) {
 	c.Node(2).Stop()
 	r.await("began broker-down node 2", "began quorum-unavailable cluster")
 
-	// At this speed, a node that starts a second after the others is minutes late. So the simulation restarts all.
+	// Only node 3 knows of the last messages. It returns when the others have posted more of their own.
 	awaitCopies(t, "broker-down node 2", c.Node(3))
+	awaitCopies(t, "quorum-unavailable cluster", c.Node(3))
+	c.Node(3).Stop()
 	c.Start(c.Node(1), c.Node(2))
-	r.await("ended broker-down node 1", "ended broker-down node 2", "ended quorum-unavailable cluster")
-	for _, post := range []string{greeting, "began broker-down node 1", "ended broker-down node 1"} {
+	r.await("began broker-down node 3", "ended broker-down node 1")
+	c.Start(c.Node(3))
+	r.await("ended broker-down node 2", "ended broker-down node 3", "ended quorum-unavailable cluster")
+	for _, post := range []string{greeting, "began broker-down node 1", "ended broker-down node 1", "began broker-down node 3", "ended broker-down node 3"} {
 		r.checkOnce(post)
 	}
 }
