@@ -28,11 +28,12 @@ var outlooks = [...]struct {
 
 // diskForecast decides when a log directory will be full. It has no clock and does no I/O.
 type diskForecast struct {
-	scaled func(time.Duration) time.Duration
-	isCopy func(wire.TopicPartition) bool // whether a link or a restore writes a partition
-	checks int64
-	logs   map[wire.TopicPartition]watchedLog
-	topics map[topicInDir]*growth
+	scaled  func(time.Duration) time.Duration
+	isCopy  func(wire.TopicPartition) bool // whether a link or a restore writes a partition
+	checks  int64
+	logs    map[wire.TopicPartition]watchedLog
+	topics  map[topicInDir]*growth
+	checked time.Duration // the time of the latest check
 	// marked has the times at which the last windows ended, by a monotonic clock, the oldest first.
 	marked [len(outlooks)][windows + 1]time.Duration
 }
@@ -57,12 +58,36 @@ type totals struct{ net, written, copied int64 }
 // growth is the history of a topic in a directory.
 type growth struct {
 	totals
-	marks [len(outlooks)][windows + 1]totals // at the times of diskForecast.marked
+	marks  [len(outlooks)][windows + 1]totals // at the times of diskForecast.marked
+	pauses [len(outlooks)]pauses
 
 	// These are of the latest check.
 	check          int64
 	size, replicas int64
 	config         *config.Topic
+	writtenBefore  int64
+}
+
+// pauses are the times in which a topic got far less than in an outlook's last window. Without them, the rate of
+// a flood that is over would be projected until the next window ends.
+type pauses struct {
+	present time.Duration
+	// longest is of those that have ended in this window, and longestBefore in the last.
+	longest, longestBefore time.Duration
+}
+
+// add takes the time between two checks.
+func (p *pauses) add(elapsed time.Duration, isPaused bool) {
+	if isPaused {
+		p.present += elapsed
+		return
+	}
+	p.present, p.longest = 0, max(p.longest, p.present)
+}
+
+// isUnusual reports whether the writes seem to have ended. A topic that is written in bursts has paused before.
+func (p *pauses) isUnusual(window time.Duration) bool {
+	return p.present > max(window/60, 2*p.longest, 2*p.longestBefore)
 }
 
 // filling is a forecast that a directory will be full.
@@ -85,6 +110,10 @@ func (f *diskForecast) observe(logs iter.Seq[logSample], now time.Duration) {
 	}
 	maps.DeleteFunc(f.logs, func(_ wire.TopicPartition, l watchedLog) bool { return l.check != f.checks })
 	maps.DeleteFunc(f.topics, func(_ topicInDir, g *growth) bool { return g.check != f.checks })
+	for _, g := range f.topics {
+		f.observePauses(g, now-f.checked)
+	}
+	f.checked = now
 
 	// Checks are not punctual, and a window that missed one by a moment would last until the next.
 	early := f.scaled(10*time.Second) / 2
@@ -95,7 +124,17 @@ func (f *diskForecast) observe(logs iter.Seq[logSample], now time.Duration) {
 		push(&f.marked[i], now)
 		for _, g := range f.topics {
 			push(&g.marks[i], g.totals)
+			g.pauses[i] = pauses{present: g.pauses[i].present, longestBefore: g.pauses[i].longest}
 		}
+	}
+}
+
+func (f *diskForecast) observePauses(g *growth, elapsed time.Duration) {
+	const pausedBelow = 0.25 // of the last window's rate; a backfill ends in a topic's usual writes, not in none
+	for i := range outlooks {
+		written, window := g.marks[i][windows].written-g.marks[i][windows-1].written, f.marked[i][windows]-f.marked[i][windows-1]
+		least := pausedBelow * float64(written) * float64(elapsed) / float64(max(window, 1))
+		g.pauses[i].add(elapsed, float64(g.written-g.writtenBefore) <= least)
 	}
 }
 
@@ -113,6 +152,7 @@ func (f *diskForecast) observeLog(l logSample) {
 	}
 	if g.check != f.checks {
 		g.check, g.size, g.replicas, g.config = f.checks, 0, 0, l.config
+		g.writtenBefore = g.written
 	}
 	g.size += l.size
 	g.replicas++
@@ -169,7 +209,7 @@ func (f *diskForecast) curves(dir string, outlook int) (curves []curve) {
 			continue
 		}
 		rate, writes := slowestRates(&g.marks[outlook], &f.marked[outlook], o.countsCopies)
-		if rate == 0 {
+		if rate == 0 || g.pauses[outlook].isUnusual(f.scaled(o.window)) {
 			continue
 		}
 		if room := g.limit(writes) - float64(g.size); room > 0 {

@@ -102,6 +102,7 @@ func TestADiskThatWillNotFillRaisesNoWarningIn30Days(t *testing.T) {
 		{name: "steady at 85%, one day kept, with a daily cycle", rate: dailyCycle, kept: day, disk: 104 * gib},
 		{name: "a nightly load that fits", rate: nightlyLoad, kept: week, disk: 330 * gib},
 		{name: "a backfill of 5 min to 60%", rate: fromDayTen(5*time.Minute, 200_000*kib, 10*kib), kept: week, disk: 110 * gib},
+		{name: "a backfill of 10 min to 60%", rate: fromDayTen(10*time.Minute, 100_000*kib, 10*kib), kept: week, disk: 110 * gib},
 		{name: "a backfill of 1 h to 40%", rate: fastCopy, kept: week, disk: 900 * gib},
 		{name: "a backfill of 4 h to 70%", rate: fromDayTen(4*time.Hour, 20_000*kib, 10*kib), kept: week, disk: 410 * gib},
 		{name: "a backfill of 8 h to 50%", rate: fromDayTen(8*time.Hour, 10_000*kib, 10*kib), kept: week, disk: 570 * gib},
@@ -134,11 +135,65 @@ func TestADiskThatFillsIsForecastInTime(t *testing.T) {
 	}
 }
 
-// Seven more minutes would fill the disk, and nothing tells that the backfill will end.
-func TestABackfillThatNearlyFillsTheDiskIsForecast(t *testing.T) {
-	c := diskCase{rate: fromDayTen(10*time.Minute, 100_000*kib, 10*kib), kept: 7 * day, disk: 110 * gib}
-	if warned, full := c.simulate(); warned == 0 || full != 0 {
-		t.Errorf("warned after %v and full after %v, want only the warning", warned, full)
+// warnedChecks writes a topic for an hour, and returns the times of the checks that warn.
+func warnedChecks(rate writeRate, free func(time.Duration) int64) (warned []time.Duration) {
+	const step = 10 * time.Second
+	f := newDiskForecast(realTime, func(wire.TopicPartition) bool { return false })
+	log := logSample{dir: "/data", config: &config.Topic{}, isInSync: true}
+	for now := step; now <= time.Hour; now += step {
+		log.size += int64(rate(now) * step.Seconds())
+		f.observe(slices.Values([]logSample{log}), now)
+		if _, found := f.predict(log.dir, free(now)); found {
+			warned = append(warned, now)
+		}
+	}
+	return warned
+}
+
+func TestAFloodThatIsOverIsNotProjected(t *testing.T) {
+	for _, usual := range []float64{0, 10 * kib} {
+		for end := 30 * time.Minute; end < 35*time.Minute; end += 10 * time.Second {
+			floodOf := func(lasts time.Duration) writeRate {
+				return func(at time.Duration) float64 {
+					if end-lasts < at && at <= end {
+						return 100 * mib
+					}
+					return usual
+				}
+			}
+			tight := func(time.Duration) int64 { return gib }
+			if warned := warnedChecks(floodOf(20*time.Minute), tight); len(warned) == 0 || warned[len(warned)-1] != end {
+				t.Errorf("a flood until %v: warned at %v, want the last warning at its end", end, warned)
+			}
+			if warned := warnedChecks(floodOf(9*time.Minute+50*time.Second), tight); len(warned) > 0 {
+				t.Errorf("a backfill of under ten minutes until %v: warned at %v, want no warning", end, warned)
+			}
+
+			shrinks := func(at time.Duration) int64 {
+				if at > end {
+					return gib
+				}
+				return 1000 * gib
+			}
+			if warned := warnedChecks(floodOf(20*time.Minute), shrinks); len(warned) > 0 {
+				t.Errorf("less space after a flood until %v: warned at %v, want no warning", end, warned)
+			}
+		}
+	}
+}
+
+func TestAFloodInBurstsIsForecastWithoutABreak(t *testing.T) {
+	for _, period := range []time.Duration{20 * time.Second, 70 * time.Second, 4 * time.Minute} {
+		bursts := func(at time.Duration) float64 {
+			if at%period == 0 {
+				return 100 * mib
+			}
+			return 0
+		}
+		warned := warnedChecks(bursts, func(time.Duration) int64 { return gib })
+		if want := 1 + 45*6; len(warned) != want {
+			t.Errorf("a burst each %v: %d checks warned, want the %d from 15 minutes on", period, len(warned), want)
+		}
 	}
 }
 
