@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/clientconn"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/operation/topics"
@@ -57,7 +58,7 @@ func WarnOfKeys(ctx context.Context, k *kgo.Client, growths ...Growth) (warnings
 	for _, g := range growths {
 		names = append(names, g.Topic)
 	}
-	values := topics.KnownConfigs(ctx, k, names, "cleanup.policy")
+	values := topics.KnownConfigs(ctx, clientconn.AnyBroker{Client: k}, names, "cleanup.policy")
 	for _, name := range names {
 		if strings.Contains(values[name]["cleanup.policy"], "compact") {
 			warnings = append(warnings, fmt.Sprintf("Topic %s is compacted. With more partitions, a key's new records may go to another "+
@@ -70,13 +71,27 @@ func WarnOfKeys(ctx context.Context, k *kgo.Client, growths ...Growth) (warnings
 // readersTimeout bounds the lookups that are only for a warning.
 const readersTimeout = 5 * time.Second
 
+// beginLookup returns a context and a client for the search for a topic's readers. It finds the silent brokers
+// first. One of them would otherwise take all the time, and leave none to ask the other coordinators.
+func beginLookup(ctx context.Context, k *kgo.Client) (_ context.Context, _ *kgo.Client, end func()) {
+	probe, cancelProbe := context.WithTimeout(ctx, readersTimeout+clientconn.NetworkTime(k))
+	defer cancelProbe()
+	responsive, release := clientconn.Responsive(probe, k)
+
+	ctx, cancel := context.WithTimeout(ctx, readersTimeout+clientconn.NetworkTime(k))
+	return ctx, responsive, func() {
+		cancel()
+		release()
+	}
+}
+
 // FindReaders returns, by grown topic and in order, the consumer and streams groups that have offsets in it, but
 // none in its new partitions. Share groups are left out, because they read an added partition from its start.
 //
 // The error says why the result may lack groups. It comes with those that were found.
 func FindReaders(ctx context.Context, k *kgo.Client, growths ...Growth) (byTopic map[string][]string, incomplete error) {
-	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
-	defer cancel()
+	ctx, k, end := beginLookup(ctx, k)
+	defer end()
 
 	readers, incomplete := readersByTopic(ctx, k, func(g kadm.ListedGroup) bool { return !IsShare(g) })
 	byTopic = map[string][]string{}

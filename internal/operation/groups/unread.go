@@ -43,8 +43,8 @@ func Unread(ctx context.Context, k *kgo.Client, deletion RecordDeletion) (losses
 	if len(deletion.Whole)+len(deletion.Below)+len(deletion.Configs)+len(deletion.Defaults) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
-	defer cancel()
+	ctx, k, end := beginLookup(ctx, k)
+	defer end()
 
 	// The groups come first, because a lookup of offsets loads a log that is idle.
 	readers, incomplete := readersByTopic(ctx, k, func(kadm.ListedGroup) bool { return true })

@@ -20,8 +20,8 @@ import (
 // configs and of the brokers' defaults. Only the limits that the change tightens count.
 //
 // The result is for a preview. Retention deletes whole segments, so it can keep more, and the offset for
-// retention.bytes assumes records of equal size.
-func Expiring(ctx context.Context, k *kgo.Client, topic string, own configs.Change, defaults map[string]string) (kadm.Offsets, error) {
+// retention.bytes assumes records of equal size. The error comes with the partitions that are known.
+func Expiring(ctx context.Context, k *kgo.Client, topic string, own configs.Change, defaults map[string]string) (below kadm.Offsets, incomplete error) {
 	query := configs.Query{Keys: []string{cleanupPolicy, retentionMs, retentionBytes}, Synonyms: true}
 	described := configs.DescribeMany(ctx, k, configs.Topics(topic), query)[0]
 	if described.Err != nil {
@@ -35,7 +35,6 @@ func Expiring(ctx context.Context, k *kgo.Client, topic string, own configs.Chan
 	tightened := change.Tightened()
 	gainsDeletion := !strings.Contains(valueOf(change.Current, cleanupPolicy), "delete")
 
-	var below kadm.Offsets
 	for _, key := range []string{retentionMs, retentionBytes} {
 		if !gainsDeletion && !slices.Contains(tightened, key) {
 			continue
@@ -46,12 +45,14 @@ func Expiring(ctx context.Context, k *kgo.Client, topic string, own configs.Chan
 		}
 
 		kept, err := find(ctx, k, topic, limit(change.resolve(ctx, k, key)))
-		if err != nil {
-			return nil, err
-		}
-		kept.Each(func(o kadm.ListedOffset) { below.AddOffset(topic, o.Partition, o.Offset, -1) }) // keeps the higher one
+		incomplete = cmp.Or(incomplete, err)
+		kept.Each(func(o kadm.ListedOffset) {
+			if o.Err == nil {
+				below.AddOffset(topic, o.Partition, o.Offset, -1) // keeps the higher one
+			}
+		})
 	}
-	return below, nil
+	return below, incomplete
 }
 
 // withDefaults adds those of the brokers' new defaults that the topic will not override.
@@ -86,27 +87,29 @@ func firstWithinAge(ctx context.Context, k *kgo.Client, topic string, ms int64) 
 
 // firstWithinSize estimates, for each partition of more than a size, the offset from which it has that size.
 func firstWithinSize(ctx context.Context, k *kgo.Client, topic string, bytes int64) (kadm.ListedOffsets, error) {
-	details, err := kadm.NewClient(k).ListTopicsWithInternal(ctx, topic)
+	admin := kadm.NewClient(k)
+	details, err := admin.ListTopicsWithInternal(ctx, topic)
 	if err := cmp.Or(err, details.Error()); err != nil {
 		return nil, err
 	}
-	starts, ends, err := bounds(ctx, k, details.TopicsSet())
-	if err != nil {
-		return nil, err
-	}
+	starts, startsErr := admin.ListStartOffsets(ctx, topic)
+	ends, endsErr := admin.ListEndOffsets(ctx, topic)
+	incomplete := cmp.Or(startsErr, endsErr, starts.Error(), ends.Error())
 
 	sizes := leaderSizes(ctx, k, details, []string{topic})
 	kept := map[int32]kadm.ListedOffset{}
 	for p, end := range ends[topic] {
 		size, known := sizes[wire.TopicPartition{Topic: topic, Partition: p}]
-		if !known || size.bytes < 0 {
-			return nil, fmt.Errorf("the leader of %s-%d does not report its size", topic, p)
-		}
-		if size.bytes > bytes {
-			records := end.Offset - starts[topic][p].Offset
+		start, hasStart := starts.Lookup(topic, p)
+		switch {
+		case !hasStart || start.Err != nil || end.Err != nil: // incomplete says why
+		case !known || size.bytes < 0:
+			incomplete = cmp.Or(incomplete, fmt.Errorf("the leader of %s-%d does not report its size", topic, p))
+		case size.bytes > bytes:
+			records := end.Offset - start.Offset
 			end.Offset -= int64(float64(records) * float64(bytes) / float64(size.bytes))
 			kept[p] = end
 		}
 	}
-	return kadm.ListedOffsets{topic: kept}, nil
+	return kadm.ListedOffsets{topic: kept}, incomplete
 }
