@@ -32,7 +32,7 @@ const (
 
 // Why collects the reasons of all brokers: the controller's first.
 func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) ([]string, error) {
-	meta, err := admin.Metadata(ctx, topic)
+	meta, err := TopicMetadata(ctx, admin, k, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +87,11 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		}
 	}
 	return reasons, nil
+}
+
+// TopicMetadata does not wait for a broker that hangs, which is often why somebody asks.
+func TopicMetadata(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (kadm.Metadata, error) {
+	return clientconn.Ask(ctx, k, func(ctx context.Context) (kadm.Metadata, error) { return admin.Metadata(ctx, topic) })
 }
 
 // laggingPartition returns the partition of a leader's reason about a follower, or -1 for any other reason.
