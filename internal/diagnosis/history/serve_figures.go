@@ -41,10 +41,10 @@ func (s *Service) collectFigures(out *eventreq.Response, v *viewer, in eventreq.
 	s.mu.Unlock()
 
 	seen := map[int64]bool{} // no two periods end in one millisecond
+	var f eventreq.Figures   // all lines share its maps
 	scan(s.figures, func(at int64, body []byte) {
 		// An earlier line may stand for idle periods in the range. A line is added after its period.
 		inRange := at >= in.FiguresSince-list.idleMs && at-list.idleMs <= in.Until
-		var f eventreq.Figures
 		if !inRange || seen[at] || json.Unmarshal(body, &f) != nil {
 			return
 		}
@@ -67,7 +67,7 @@ func (s *Service) collectFigures(out *eventreq.Response, v *viewer, in eventreq.
 	}
 }
 
-// add takes the periods in order, and restores the idle ones that endPeriod has left out.
+// add takes the periods in order, and restores the idle ones that endPeriod has left out. It keeps no map of f.
 func (l *figureList) add(f eventreq.Figures) {
 	if l.idle != nil {
 		end := min(f.Time, l.idle.Time+l.idleMs)
@@ -79,7 +79,7 @@ func (l *figureList) add(f eventreq.Figures) {
 
 	l.idle = nil
 	if isIdle(f) {
-		l.idle = &f
+		l.idle = &eventreq.Figures{Time: f.Time, Disk: f.Disk, Lag: maps.Clone(f.Lag)}
 	}
 	l.addPeriod(f)
 }
