@@ -31,8 +31,7 @@
 #
 # Measure. bench/README.md describes these and the other bench-NAME targets.
 #   make bench            compare with Kafka and other brokers, and rewrite docs/reference/performance.md
-#   make bench-secure     compare the cluster of "barnabas init" with Kafka, and rewrite its section of that page
-#   make bench-sustained  run Kafka's own benchmarks on that cluster, and rewrite their section and the README's table
+#   make bench-sustained  compare the cluster of "barnabas init" with Kafka in pairs, and rewrite its section and the README's table
 #   make bench-busy       moves, compaction, a backup, tiering and a link beside a steady producer
 #   make bench-scale      many partitions beside Kafka, and a rolling restart of 30 brokers
 .PHONY: build help run run-cluster install uninstall dist image-testcontainers check check-format lint cross test test-interop test-containers test-quick cover vuln
@@ -102,6 +101,7 @@ check: check-format lint
 	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" . && go fix -diff .
 	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" . && go fix -diff .
 	bash -n bench/setup
+	sh -n bench/isolate
 	for script in test/packaging/containers/{setup*,cluster,boot,bin/*} packaging/testcontainers/*; do bash -n $$script || exit 1; done
 	bash -n packaging/run-cluster
 	bash -n test/packaging/emulate-arm64

@@ -1,22 +1,17 @@
 # The benchmark targets. The Makefile includes this file, so paths begin at the repository's root.
-.PHONY: bench bench-secure bench-sustained
+.PHONY: bench bench-sustained
 
 bench: build
 	./bench/setup
 	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
 	./bin/headline $(ARGS)
 
-bench-secure: build
-	./bench/setup secure
-	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
-	./bin/headline -secure $(ARGS)
-
-# bench/README.md describes SYSTEMS, ROWS, SLICE, PAIRS, WARMUP, RATE and PROFILE.
-bench-sustained: build
-	./test/setup
-	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' BARNABAS_BENCH_SYSTEMS='$(SYSTEMS)' BARNABAS_BENCH_ROWS='$(value ROWS)' \
-		BARNABAS_BENCH_SLICE='$(SLICE)' BARNABAS_BENCH_PAIRS='$(PAIRS)' BARNABAS_BENCH_WARM_UP='$(WARMUP)' \
-		BARNABAS_BENCH_RATE='$(RATE)' BARNABAS_BENCH_PROFILE='$(abspath $(PROFILE))' \
+# bench/README.md describes SYSTEMS, ROWS, SLICE, PAIRS, WARMUP, RATE, PROFILE, SAMPLES and BINARY.
+bench-sustained: $(if $(BINARY),,build)
+	BARNABAS_BENCH=1 ./test/setup
+	BARNABAS_BINARY='$(abspath $(or $(BINARY),bin/barnabas))' BARNABAS_BENCH_SYSTEMS='$(SYSTEMS)' BARNABAS_BENCH_ROWS='$(value ROWS)' \
+		BARNABAS_BENCH_SLICE='$(SLICE)' BARNABAS_BENCH_PAIRS='$(PAIRS)' BARNABAS_BENCH_WARM_UP='$(WARMUP)' BARNABAS_BENCH_RATE='$(RATE)' \
+		BARNABAS_BENCH_PROFILE='$(abspath $(PROFILE))' BARNABAS_BENCH_SAMPLES='$(abspath $(SAMPLES))' \
 		go test -tags bench -vet=off -count=1 -timeout 4h -exec '$(CURDIR)/bench/isolate' -v ./bench -run TestSustained
 
 bench-tier: build

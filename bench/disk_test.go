@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,6 +30,25 @@ func deviceOf(t testing.TB, dir string) blockDevice {
 	var stat unix.Stat_t
 	fixture.Check(t, unix.Stat(dir, &stat))
 	return blockDevice{t, dir, unix.Major(uint64(stat.Dev)), unix.Minor(uint64(stat.Dev))}
+}
+
+// newLoopDevice mounts a new file system until the test ends. Its image bypasses the page cache, as a disk does.
+func newLoopDevice(t testing.TB, mkfs []string) blockDevice {
+	run := func(args ...string) string { return real.Run(t, roundLimit, exec.Command(args[0], args[1:]...)) }
+	image := filepath.Join(t.TempDir(), "image")
+	run("truncate", "--size=20G", image)
+	run(slices.Concat(mkfs, []string{image})...)
+
+	dir := t.TempDir()
+	run("mount", "-o", "loop", image, dir)
+	t.Cleanup(func() { run("umount", dir) })
+	run("losetup", "--direct-io=on", strings.TrimSpace(run("findmnt", "-no", "SOURCE", dir)))
+	return deviceOf(t, dir)
+}
+
+// mkfsExt4 leaves the kernel no tables to initialize during a measurement.
+func mkfsExt4(feature string) []string {
+	return []string{"mkfs.ext4", "-q", "-O", feature, "-E", "lazy_itable_init=0,lazy_journal_init=0"}
 }
 
 // diskWrites are those of the whole machine to one device.

@@ -3,14 +3,10 @@
 package bench
 
 import (
-	"bufio"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
 	"time"
 
-	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 )
 
@@ -25,13 +21,7 @@ const batchRecords = 100
 //
 // The first sends RECORDS records of 100 bytes to each of TURNS partitions in turn, from FIRST on. If RECORDS
 // is 1, it waits for each. It keeps a producer for BROKERS until "close". The process exits if a record fails.
-type roundsClient struct {
-	run       *fsyncRun
-	name      string
-	orders    io.Writer
-	output    *os.File
-	responses *bufio.Reader // of output
-}
+type roundsClient struct{ *lineClient }
 
 // client returns the process of a client, which is warm.
 func (c *contender) client(name string) *roundsClient {
@@ -50,30 +40,12 @@ func (c *contender) client(name string) *roundsClient {
 		cmd = real.Python(c.t, "testdata/rounds.py")
 	}
 
-	orders, err := cmd.StdinPipe()
-	fixture.Check(c.t, err)
-	output, stdout, err := os.Pipe()
-	fixture.Check(c.t, err)
-	defer stdout.Close()
-	c.t.Cleanup(func() { output.Close() })
-	cmd.Stdout = stdout
-	real.Start(c.t, name, cmd)
-
-	client := &roundsClient{c.fsyncRun, name, orders, output, bufio.NewReader(output)}
+	client := &roundsClient{startLineClient(c.t, name, cmd)}
 	c.clients[name] = client
 	if name != "librdkafka" {
 		client.warmUp(c, time.Second)
 	}
 	return client
-}
-
-func (r *roundsClient) order(words ...any) {
-	_, err := fmt.Fprintln(r.orders, words...)
-	fixture.Check(r.run.t, err)
-	fixture.Check(r.run.t, r.output.SetReadDeadline(time.Now().Add(roundLimit)))
-	if response, err := r.responses.ReadString('\n'); response != "done\n" {
-		r.run.t.Fatalf("response of %s to %v = %q (%v), want done", r.name, words, response, err)
-	}
 }
 
 // warmUp sends single records and batches for some time.

@@ -32,6 +32,8 @@ var featureRows = []fsyncRow{
 	{name: "proxy", prepare: (*contender).proxyRequests},
 	{name: "offset-commits", prepare: (*contender).offsetCommits},
 	{name: "queue", prepare: (*contender).queueJobs},
+	{name: "exec/spread", slow: true, prepare: func(c *contender) func() []figure { return c.execJobs(3) }},
+	{name: "exec/one-broker", slow: true, prepare: func(c *contender) func() []figure { return c.execJobs(1) }},
 	{name: "transactions", prepare: (*contender).transactions},
 	{name: "restore", noKafka: true, prepare: (*contender).restore},
 	{name: "link", noKafka: true, prepare: (*contender).link},
@@ -116,11 +118,10 @@ func (c *contender) offsetCommits() func() []figure {
 	return c.sized("commits", 1, func(n int) usage { return c.measure(func() { c.shareSteps(n, commit) }) })
 }
 
-// queueJobs publishes some jobs, and has a member of a share group take and acknowledge them, in turns.
-func (c *contender) queueJobs() func() []figure {
-	const name, jobs = "jobs", 100
+// createQueue creates a topic, which the share group of the same name reads from its start.
+func (c *contender) createQueue(name string, partitions int) {
 	cluster := c.cluster()
-	spread(cluster, name, 1)
+	spread(cluster, name, partitions)
 
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
@@ -130,6 +131,30 @@ func (c *contender) queueJobs() func() []figure {
 	response, err := request.RequestWith(cluster.Context(), cluster.SharedAdmin().Raw)
 	fixture.Check(c.t, err)
 	fixture.Check(c.t, kerr.ErrorForCode(response.Resources[0].ErrorCode))
+}
+
+// execJobs has one worker run a command for each job. Each broker leads a partition of the queue, but only some have jobs.
+func (c *contender) execJobs(brokersWithJobs int) func() []figure {
+	const jobs = 300
+	name := fmt.Sprint("exec-", brokersWithJobs)
+	cluster := c.cluster()
+	c.createQueue(name, len(cluster.Nodes))
+	publisher := c.producer(cluster.User)
+
+	round := func(n int) usage {
+		sendInTurn(cluster.User, publisher, name, brokersWithJobs, n, 100)
+		worker := cluster.Command(fmt.Sprintf("console-share-consumer %s --group %[1]s --max-messages %d --exec true", name, n))
+		return c.measure(func() { real.Run(c.t, roundLimit, worker) })
+	}
+	round(brokersWithJobs) // the coordinators load
+	return func() []figure { return round(jobs).rate(jobs, "jobs") }
+}
+
+// queueJobs publishes some jobs, and has a member of a share group take and acknowledge them, in turns.
+func (c *contender) queueJobs() func() []figure {
+	const name, jobs = "jobs", 100
+	cluster := c.cluster()
+	c.createQueue(name, 1)
 
 	// Acknowledgements wait for the fetch in flight, hence the short wait.
 	var rejected atomic.Bool

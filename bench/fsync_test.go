@@ -44,7 +44,7 @@ func TestCostOfFsync(t *testing.T) {
 		keepTempDirs(t, filepath.Dir(run.disk.dir))
 	}
 	pairs := positiveSetting(t, "BARNABAS_BENCH_PAIRS", 1)
-	rows := selectRows(t, os.Getenv("BARNABAS_BENCH_ROWS"))
+	rows := selectRows(t, slices.Concat(clientRows(), featureRows, manyPartitionRows), func(row fsyncRow) (string, bool) { return row.name, row.slow })
 
 	names := strings.Fields(os.Getenv("BARNABAS_BENCH_SYSTEMS"))
 	if len(names) == 0 {
@@ -85,14 +85,17 @@ func positiveSetting(t testing.TB, name string, fallback int) int {
 	return setting(name, fallback)
 }
 
-func selectRows(t testing.TB, pattern string) []fsyncRow {
+// selectRows returns the rows that ROWS matches, or without it those that are not optional.
+func selectRows[Row any](t testing.TB, all []Row, describe func(Row) (name string, optional bool)) []Row {
+	pattern := os.Getenv("BARNABAS_BENCH_ROWS")
 	selected, err := regexp.Compile(pattern)
 	if err != nil {
 		t.Fatalf("ROWS is no regular expression: %v", err)
 	}
 
-	rows := slices.DeleteFunc(slices.Concat(clientRows(), featureRows, manyPartitionRows), func(row fsyncRow) bool {
-		return !selected.MatchString(row.name) || row.slow && pattern == ""
+	rows := slices.DeleteFunc(slices.Clone(all), func(row Row) bool {
+		name, optional := describe(row)
+		return !selected.MatchString(name) || optional && pattern == ""
 	})
 	if len(rows) == 0 {
 		t.Fatalf("ROWS = %q matches no row; bench/README.md lists them", pattern)
@@ -102,21 +105,20 @@ func selectRows(t testing.TB, pattern string) []fsyncRow {
 
 // alternate returns the figures of a row by system and pair. A system that cannot run the row has none.
 func (r *fsyncRun) alternate(row fsyncRow, pairs int) [][][]figure {
-	var order []int
-	roundOf := make([]func() []figure, len(r.contenders))
+	turns := make([]func() []figure, len(r.contenders))
 	for i, c := range r.contenders {
 		if !c.isKafka() || !row.noKafka {
-			roundOf[i] = row.prepare(c)
-			order = append(order, i)
+			turns[i] = row.prepare(c)
 		}
 	}
 
 	results := make([][][]figure, len(r.contenders))
-	for range pairs {
-		for _, i := range order {
-			results[i] = append(results[i], roundOf[i]())
+	for pair := range pairs {
+		for i, figures := range runPair(pair, turns) {
+			if figures != nil {
+				results[i] = append(results[i], figures)
+			}
 		}
-		slices.Reverse(order) // so that a drift of the machine's speed favors no system
 	}
 
 	for _, release := range r.afterRow {

@@ -5,7 +5,6 @@ package bench
 import (
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -46,22 +45,4 @@ func statusMB(pid int, field string) float64 {
 		}
 	}
 	return 0
-}
-
-// series is what one figure was in each round.
-type series []float64
-
-func (s series) median() float64 {
-	if len(s) == 0 {
-		return 0
-	}
-	sorted := slices.Sorted(slices.Values(s))
-	return sorted[len(sorted)/2]
-}
-
-func (s series) String() string {
-	if len(s) == 0 {
-		return "none"
-	}
-	return fmt.Sprintf("%.3f (%.3f-%.3f)", s.median(), slices.Min(s), slices.Max(s))
 }

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -57,6 +59,9 @@ func startSecureCluster(t testing.TB, p program, disk blockDevice, limited bool)
 	}
 
 	c.Secured = fixture.NewSecured(t, secureNodes, nil, func(_ testing.TB, n *fixture.Node) {
+		home, err := os.MkdirTemp(disk.dir, "node-")
+		fixture.Check(t, err)
+		n.Dir = filepath.Join(home, "data")
 		n.Binary = p.binary
 		n.Properties = slices.Concat(promptDeletion, p.properties)
 		if profileDir() != "" {
@@ -97,9 +102,10 @@ func (c *secureCluster) startKafka(t testing.TB) {
 	}
 
 	c.Launch(c.Nodes...)
-	for _, n := range c.Nodes {
-		n.UntilRunning(5*time.Minute, "its start", func() bool { return strings.Contains(n.Output(), "Kafka Server started") })
-	}
+	c.Nodes[0].UntilRunning(5*time.Minute, "all brokers are registered", func() bool {
+		all, err := brokerMetadata(c.Cluster)
+		return err == nil && len(all.Brokers) == secureNodes
+	})
 }
 
 // createApplication returns once every node knows the user and its ACLs.
@@ -152,6 +158,37 @@ func (c *secureCluster) cpuSeconds(t testing.TB) (sum float64) {
 		sum += cpuTime(t, n.PID()).Seconds()
 	}
 	return sum
+}
+
+// peakMB returns the most memory that a node has had since its start.
+func (c *secureCluster) peakMB() (peak float64) {
+	for _, n := range c.Nodes {
+		peak = max(peak, peakResidentMB(n.PID())*(1<<20)/1e6)
+	}
+	return peak
+}
+
+// profiled returns a slice that also saves a CPU profile of each Barnabas node, if profiles are wanted.
+func (c *secureCluster) profiled(t testing.TB, name string, run slice) slice {
+	if profileDir() == "" || c.isKafka() {
+		return run
+	}
+
+	pair := 0
+	return func(d time.Duration) sample {
+		pair++
+		var taking sync.WaitGroup
+		defer taking.Wait()
+		for _, n := range c.Nodes {
+			taking.Go(func() {
+				url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", n.HTTP, d.Seconds())
+				if err := saveResponse(url, filepath.Join(profileDir(), fmt.Sprintf("%s-node%d-pair%d.pprof", name, n.ID, pair))); err != nil {
+					t.Errorf("no profile of node %d: %v", n.ID, err)
+				}
+			})
+		}
+		return run(d)
+	}
 }
 
 // requireReno fails a run in which Kafka would have another congestion control than Barnabas selects on loopback.

@@ -3,13 +3,13 @@
 package bench
 
 import (
+	"context"
 	"fmt"
-	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,18 +41,21 @@ type benchTopic struct {
 	name    string
 }
 
-func (c *secureCluster) newTopic(t testing.TB, partitions int) *benchTopic {
+func (c *secureCluster) newTopic(t testing.TB, partitions int, configs ...string) *benchTopic {
 	user := c.In(t)
 	topic := &benchTopic{t, c, user.Admin(), fmt.Sprint(topicPrefix, rand.Uint32())}
 	segment := segmentsBytes / partitions
-	user.CreateTopic(topic.name, int32(partitions), fmt.Sprint("segment.bytes=", segment), fmt.Sprint("retention.bytes=", 2*segment))
+	sizes := []string{fmt.Sprint("segment.bytes=", segment), fmt.Sprint("retention.bytes=", 2*segment)}
+	user.CreateTopic(topic.name, int32(partitions), append(sizes, configs...)...)
 	t.Cleanup(topic.delete)
 	return topic
 }
 
 // delete returns once the files are gone, so that the next row does not pay for their removal.
 func (topic *benchTopic) delete() {
-	_, err := topic.admin.DeleteTopic(topic.cluster.Context(), topic.name)
+	ctx, cancel := context.WithTimeout(context.Background(), roundLimit) // that of the test has ended
+	defer cancel()
+	_, err := topic.admin.DeleteTopic(ctx, topic.name)
 	fixture.Check(topic.t, err)
 	for _, n := range topic.cluster.Nodes {
 		real.Until(topic.t, roundLimit, "the removal of "+topic.name, func() bool {
@@ -62,7 +65,7 @@ func (topic *benchTopic) delete() {
 	}
 }
 
-// records returns the sum of the end offsets, once the requests that were under way have been served.
+// records returns the sum of the end offsets, once the requests that were in flight have been served.
 func (topic *benchTopic) records() int {
 	for last := -1; ; pause(100 * time.Millisecond) {
 		records := endOffsets(topic.t, topic.admin, topic.name)
@@ -97,20 +100,24 @@ func (topic *benchTopic) clientFile(properties ...string) string {
 	return fixture.PropertiesFile(topic.t, slices.Concat(topic.cluster.login, properties)...)
 }
 
-// perfProducers are processes of kafka-producer-perf-test that are stopped between their slices.
+// producerCommand returns kafka-producer-perf-test at full speed.
+func (topic *benchTopic) producerCommand(records, recordBytes int, properties ...string) *exec.Cmd {
+	// A request that is in flight at a stop must not expire during the other system's slices.
+	patient := []string{"request.timeout.ms=3600000", "delivery.timeout.ms=7200000", "max.block.ms=3600000"}
+	return real.JavaWith(topic.t, clientJVM, kafkaRelease, "org.apache.kafka.tools.ProducerPerformance",
+		"--bootstrap-server", topic.cluster.Bootstrap, "--command-config", topic.clientFile(append(patient, properties...)...),
+		"--topic", topic.name, "--num-records", strconv.Itoa(records), "--throughput", "-1", "--payload-file", payloads(topic.t, recordBytes))
+}
+
+// perfProducers are stopped between their slices.
 type perfProducers []*real.Process
 
 func (topic *benchTopic) startProducers(count, recordBytes int, properties ...string) (producers perfProducers) {
-	// A request that is under way at a stop must not expire during the other system's slices.
-	file := topic.clientFile(append([]string{"request.timeout.ms=3600000", "delivery.timeout.ms=7200000", "max.block.ms=3600000"}, properties...)...)
 	for range count {
-		before := endOffsets(topic.t, topic.admin, topic.name)
-		p := real.Start(topic.t, "producer", real.JavaWith(topic.t, clientJVM, kafkaRelease, "org.apache.kafka.tools.ProducerPerformance",
-			"--bootstrap-server", topic.cluster.Bootstrap, "--command-config", file, "--topic", topic.name,
-			"--num-records", "2000000000", "--throughput", "-1", "--payload-file", payloads(topic.t, recordBytes)))
+		before := topic.records()
+		p := real.Start(topic.t, "producer", topic.producerCommand(math.MaxInt32, recordBytes, properties...))
 		p.UntilRunning(roundLimit, "its first records", func() bool { return endOffsets(topic.t, topic.admin, topic.name) > before })
 		p.Signal(syscall.SIGSTOP)
-		topic.records()
 		producers = append(producers, p)
 	}
 	return producers
@@ -134,42 +141,31 @@ func (producers perfProducers) run(t testing.TB, d time.Duration) {
 	}
 }
 
-// javaClient is a program of testdata that responds to each line with a line of figures.
-type javaClient struct {
-	*real.Process
-	t     testing.TB
-	input io.Writer
-	asked int
+func (topic *benchTopic) startJava(source string, properties []string, arg string) *lineClient {
+	file := topic.clientFile(properties...)
+	return startLineClient(topic.t, source, real.JavaWith(topic.t, clientJVM, kafkaRelease, filepath.Join("testdata", source), file, topic.name, arg))
 }
 
-func (topic *benchTopic) startJava(source string, properties []string, args ...string) *javaClient {
-	cmd := real.JavaWith(topic.t, clientJVM, kafkaRelease, filepath.Join("testdata", source),
-		append([]string{topic.clientFile(properties...), topic.name}, args...)...)
-	input, err := cmd.StdinPipe()
-	fixture.Check(topic.t, err)
-	return &javaClient{Process: real.Start(topic.t, source, cmd), t: topic.t, input: input}
+// startReaders returns once the consumers are at the topic's start. They fail if retention overtakes them.
+func (topic *benchTopic) startReaders(count int) *lineClient {
+	readers := topic.startJava("Readers.java", []string{"auto.offset.reset=none"}, strconv.Itoa(count))
+	readers.order("continue")
+	readers.order(0)
+	return readers
 }
 
-var figuresLine = regexp.MustCompile(`(?m)^figures (.*)\n`)
-
-// ask sends a line, and returns the figures of the response, which takes at least d.
-func (c *javaClient) ask(d time.Duration, words ...any) (figures []float64) {
-	_, err := fmt.Fprintln(c.input, words...)
-	fixture.Check(c.t, err)
-	pause(d)
-
-	var responses [][]string
-	c.UntilRunning(roundLimit, "a response", func() bool {
-		responses = figuresLine.FindAllStringSubmatch(c.Output(), -1)
-		return len(responses) > c.asked
-	})
-	for word := range strings.FieldsSeq(responses[c.asked][1]) {
-		figure, err := strconv.ParseFloat(word, 64)
-		fixture.Check(c.t, err)
-		figures = append(figures, figure)
+// startFollowers returns a function that runs a producer's work, and waits until each consumer has all its records.
+func (topic *benchTopic) startFollowers(count int) (followed func(work func())) {
+	if count == 0 {
+		return func(work func()) { work() }
 	}
-	c.asked++
-	return figures
+
+	readers := topic.startReaders(count)
+	return func(work func()) {
+		readers.order("continue")
+		work()
+		readers.order(topic.records())
+	}
 }
 
 // measureWrites runs work that writes to the topic. The writeback that follows counts as the cluster's, and
@@ -197,6 +193,7 @@ func (topic *benchTopic) measureWrites(work func()) sample {
 		cpuFigure:    1e6 * cpu / records,
 		bytesFigure:  written.bytes / records,
 		writesFigure: 1000 * written.writes / records,
+		memoryFigure: c.peakMB(),
 	}
 }
 
@@ -208,14 +205,15 @@ func diskFloor(t testing.TB, disk blockDevice, limits diskLimits) slice {
 
 	return func(d time.Duration) sample {
 		disk.sync()
-		before := disk.written()
 		began := time.Now()
 		writer := real.Start(t, "dd", limit.command(exec.Command("dd", "if=/dev/zero", "of="+file, "bs=16M", "oflag=dsync")))
 		pause(d)
 		writer.Kill()
 		took := time.Since(began)
 
-		records := disk.written().minus(before).bytes / (secureNodes * sustainedRecordBytes)
+		written, err := os.Stat(file)
+		fixture.Check(t, err)
+		records := float64(written.Size()) / (secureNodes * sustainedRecordBytes)
 		fixture.Check(t, os.Remove(file))
 		return sample{rateFigure: records / took.Seconds()}
 	}

@@ -41,7 +41,7 @@ func (c chart) svg() string {
 <title>%[3]s</title>
 <rect width="100%%" height="100%%" fill="#fff"/>
 <text x="%[4]d" y="26" font-size="16" font-weight="bold">%[3]s</text>
-<text x="%[4]d" y="45" fill="#59636e">Bars are medians and lines are ranges. Each panel has its own scale, from zero. † marks a JVM that was still warming up.</text>
+<text x="%[4]d" y="45" fill="#59636e">Bars are medians and lines are ranges. Each panel has its own scale, from zero.</text>
 `, 2*(panelWidth+margin), header+(len(c.figures)+1)/2*panelHeight-margin, html.EscapeString(c.title), margin)
 	for i, f := range c.figures {
 		fmt.Fprintf(&b, "<g transform=\"translate(%d %d)\">\n", margin+i%2*panelWidth, header+i/2*panelHeight)
@@ -71,6 +71,6 @@ func (c chart) panel(b *strings.Builder, f figure) {
 		}
 		fmt.Fprintf(b, `<rect x="%.1f" y="%d" width="%.1f" height="13" fill="%s"/>`, labelWidth, y-11, x(median)-labelWidth, cmp.Or(colors[system], "#9aa5b1"))
 		fmt.Fprintf(b, `<path d="M%.1f %d.5H%.1f" stroke="#1f2328"/>`, x(low), y-5, x(high))
-		fmt.Fprintf(b, "<text x=\"%.1f\" y=\"%d\">%s</text>\n", x(high)+5, y, number(median)+cell.mark())
+		fmt.Fprintf(b, "<text x=\"%.1f\" y=\"%d\">%s</text>\n", x(high)+5, y, number(median))
 	}
 }

@@ -10,9 +10,6 @@ import (
 
 const recordSize = 1024
 
-// clusterSize is the number of nodes of the secure cluster.
-const clusterSize = 3
-
 var events = sync.OnceValue(func() (events [][]byte) {
 	random := rand.New(rand.NewPCG(1, 2))
 	actions := []string{"view", "search", "add_to_cart", "checkout", "refund"}
@@ -29,15 +26,6 @@ var events = sync.OnceValue(func() (events [][]byte) {
 
 // event returns recordSize bytes of JSON-like text. No batch holds the same one twice.
 func event(i int) []byte { return events()[i%len(events())] }
-
-// eventBytes returns that many bytes of consecutive events.
-func eventBytes(size int) []byte {
-	var all []byte
-	for i := 0; len(all) < size; i++ {
-		all = append(all, event(i)...)
-	}
-	return all[:size]
-}
 
 // must is for calls that fail only on a programming error.
 func must[T any](v T, err error) T {

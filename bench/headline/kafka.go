@@ -29,35 +29,25 @@ func newClient(addr string, opts ...kgo.Opt) *kgo.Client {
 	}, opts...)...))
 }
 
-// client returns a client of the system, which the caller closes.
-func (s *system) client(opts ...kgo.Opt) *kgo.Client {
-	return newClient(s.addr(), slices.Concat(s.clientOptions, opts)...)
-}
-
-// listsBrokers returns a check that a broker's metadata has at least n brokers.
-func listsBrokers(n int, opts ...kgo.Opt) func(context.Context, string) error {
-	return func(ctx context.Context, addr string) error {
-		if err := accepts(ctx, addr); err != nil {
-			return err
-		}
-		c := newClient(addr, opts...)
-		defer c.Close()
-		response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.SeedBrokers()[0])
-		if err == nil && len(response.Brokers) < n {
-			return fmt.Errorf("%d of %d brokers are registered", len(response.Brokers), n)
-		}
+// listsItself checks that a broker is in its own metadata.
+func listsItself(ctx context.Context, addr string) error {
+	if err := accepts(ctx, addr); err != nil {
 		return err
 	}
+	c := newClient(addr)
+	defer c.Close()
+	response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.SeedBrokers()[0])
+	if err == nil && len(response.Brokers) == 0 {
+		return errors.New("the broker is not registered")
+	}
+	return err
 }
-
-// namePrefix begins the names of topics, groups and transactional ids.
-const namePrefix = "bench"
 
 var names atomic.Int64
 
-func newName() string { return fmt.Sprint(namePrefix, names.Add(1)) }
+func newName() string { return fmt.Sprint("bench", names.Add(1)) }
 
-// topic has a replica on every broker. The brokers lead its partitions in turn.
+// topic has one partition.
 type topic struct {
 	system  *system
 	name    string
@@ -65,30 +55,22 @@ type topic struct {
 	clients []*kgo.Client // closed with the topic
 }
 
-// createTopic returns once every partition has a record. Configs are name=value.
-func createTopic(ctx context.Context, s *system, partitions int, configs ...string) (*topic, error) {
+// createTopic returns once the topic has a record. Configs are name=value.
+func createTopic(ctx context.Context, s *system, configs ...string) (*topic, error) {
 	t := &topic{system: s, name: newName()}
 	t.admin = t.client()
 	want := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: -1, ReplicationFactor: -1}
+	want.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{0}}}
 	for _, config := range configs {
 		name, value, _ := strings.Cut(config, "=")
 		want.Configs = append(want.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
-	}
-	var first []*kgo.Record
-	for p := range partitions {
-		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p)}
-		for i := range s.brokers {
-			assignment.Replicas = append(assignment.Replicas, int32(s.firstID+(p+i)%len(s.brokers)))
-		}
-		want.ReplicaAssignment = append(want.ReplicaAssignment, assignment)
-		first = append(first, &kgo.Record{Partition: int32(p), Key: []byte("first"), Value: event(p)})
 	}
 	response, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{want}, TimeoutMillis: 60_000}).RequestWith(ctx, t.admin)
 	if err == nil {
 		err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
 	}
 	if err == nil || errors.Is(err, kerr.RequestTimedOut) { // the creation continues, and the records wait for it
-		err = t.admin.ProduceSync(ctx, first...).FirstErr()
+		err = t.admin.ProduceSync(ctx, &kgo.Record{Key: []byte("first"), Value: event(0)}).FirstErr()
 	}
 	if err != nil {
 		t.admin.Close()
@@ -98,7 +80,7 @@ func createTopic(ctx context.Context, s *system, partitions int, configs ...stri
 }
 
 func (t *topic) client(opts ...kgo.Opt) *kgo.Client {
-	c := t.system.client(append(opts, kgo.DefaultProduceTopic(t.name))...)
+	c := newClient(t.system.addr(), append(opts, kgo.DefaultProduceTopic(t.name))...)
 	t.clients = append(t.clients, c)
 	return c
 }
@@ -141,22 +123,6 @@ func closeInto(ctx context.Context, err *error, c interface{ close(context.Conte
 	*err = errors.Join(*err, c.close(ctx))
 }
 
-// produce sends records until next returns nil, and waits for their acknowledgements.
-func produce(ctx context.Context, c *kgo.Client, next func(i int) *kgo.Record) (n int, err error) {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	acknowledged := func(_ *kgo.Record, err error) {
-		if err != nil {
-			fail(err)
-		}
-	}
-	for r := next(0); r != nil && ctx.Err() == nil; r = next(n) {
-		c.Produce(ctx, r, acknowledged)
-		n++
-	}
-	return n, errors.Join(c.Flush(ctx), context.Cause(ctx))
-}
-
 // readFrame reads a size-prefixed message, reusing the buffer.
 func readFrame(r io.Reader, buffer []byte) ([]byte, error) {
 	buffer = append(buffer[:0], 0, 0, 0, 0)
@@ -168,9 +134,6 @@ func readFrame(r io.Reader, buffer []byte) ([]byte, error) {
 	_, err := io.ReadFull(r, buffer)
 	return buffer, err
 }
-
-// batchHeader is the size of the header of a v2 record batch.
-const batchHeader = 61
 
 // batchRecords reads the count in the header of a v2 record batch.
 func batchRecords(b []byte) int { return int(binary.BigEndian.Uint32(b[57:])) }
@@ -185,7 +148,7 @@ func openKafka(ctx context.Context, s *system, o queueOptions) (queue, error) {
 	if o.fsync {
 		configs = []string{"flush.messages=1"}
 	}
-	t, err := createTopic(ctx, s, 1, configs...)
+	t, err := createTopic(ctx, s, configs...)
 	if err != nil {
 		return nil, err
 	}
@@ -204,5 +167,13 @@ func (q kafkaQueue) send(ctx context.Context, n int) error {
 }
 
 func (q kafkaQueue) receive(ctx context.Context, n int) error {
-	return consume(ctx, q.client(kgo.ConsumeTopics(q.name)), n, func(*kgo.Record) {})
+	c := q.client(kgo.ConsumeTopics(q.name))
+	for n > 0 {
+		fetches := c.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		n -= fetches.NumRecords()
+	}
+	return nil
 }

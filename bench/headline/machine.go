@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os/exec"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 )
@@ -26,18 +25,15 @@ func environment(o options, dir string) [][]string {
 	if strings.Contains(field("/proc/cpuinfo", "flags"), "hypervisor") {
 		machine = "virtual machine"
 	}
-	rows := [][]string{
+	return [][]string{
 		{"Hardware", fmt.Sprintf("%s, %d cores of %s, %.0f GiB", machine, runtime.NumCPU(), field("/proc/cpuinfo", "model name"), numericField("/proc/meminfo", "MemTotal")/(1<<20))},
 		{"System", fmt.Sprintf("Linux %s, %s, loopback with %s", kernel, output("findmnt", "-no", "FSTYPE", "-T", dir), field("/proc/sys/net/ipv4/tcp_congestion_control", ""))},
 		{"Peers", fmt.Sprintf("%s, %s, RabbitMQ %s, ActiveMQ %s, NATS %s", kafka3, kafka4, version("rabbitmq"), version("activemq"), version("nats"))},
 		{"Java", output("java", "--version")},
 		{"Rounds", fmt.Sprintf("%d of %v, unless a section says otherwise", o.rounds, o.round)},
+		{"A JVM's warm-up", fmt.Sprintf("%d rounds of twice that length for each workload", o.warmUp)},
 		{"Date", time.Now().Format(time.DateOnly)},
 	}
-	if o.secure || o.sustained { // its one peer is named in the tables, and each workload has its own rounds
-		return slices.DeleteFunc(rows, func(row []string) bool { return row[0] == "Peers" || row[0] == "Rounds" })
-	}
-	return rows
 }
 
 // build returns the commit of a broker binary, which is the last line of its version, or else
@@ -53,15 +49,4 @@ func build(binary string) string {
 		return words[2]
 	}
 	return commit
-}
-
-// awaitIdleMachine returns once two thirds of the machine are idle, or after the timeout.
-func awaitIdleMachine(timeout time.Duration) {
-	for began := time.Now(); time.Since(began) < timeout; {
-		busy, total := machineCPU()
-		time.Sleep(250 * time.Millisecond)
-		if busyAfter, totalAfter := machineCPU(); busyAfter-busy < (totalAfter-total)/3 {
-			return
-		}
-	}
 }

@@ -1,12 +1,12 @@
 //go:build linux
 
 // Command headline measures Barnabas beside its peers, and writes the tables and
-// charts of docs/reference/performance.md and the README. The targets in bench/bench.mk
-// run it from the repository's root. It is a module of its own so that the peers'
+// charts of docs/reference/performance.md. "make bench"
+// runs it from the repository's root. It is a module of its own so that the peers'
 // clients stay out of the product's dependencies.
 //
 // A suite (suite_*.go) starts systems (systems.go) and compares them on workloads.
-// The runner (runner.go) schedules the rounds and saves every sample; report.go
+// The runner (runner.go) interleaves the rounds and saves every sample; report.go
 // renders the saved samples. The run has its own network and PID namespaces, so
 // only loopback exists, and no process outlives it.
 package main
@@ -27,29 +27,20 @@ import (
 	"time"
 )
 
-// Each kind of run publishes its samples in a file of its own.
-const (
-	resultsDir           = "docs/reference/performance"
-	resultsName          = "results.json"
-	secureResultsName    = "secure.json"
-	sustainedResultsName = "sustained.json"
-)
+const publishedResults = "docs/reference/performance/results.json"
 
 type options struct {
 	binary, previous, results string
 	workloads, systems, skip  *regexp.Regexp
-	rounds                    int
-	round, limit, warmUp      time.Duration
-	smoke, secure, sustained  bool
+	rounds, warmUp            int
+	round, limit              time.Duration
+	smoke                     bool
 }
 
 func main() {
 	log.SetFlags(log.Ltime)
 	if len(os.Args) == 3 && os.Args[1] == "floor" {
 		log.Fatal(serveFloor(os.Args[2]))
-	}
-	if len(os.Args) == 3 && os.Args[1] == injectorCommand {
-		log.Fatal(delayFsyncs(os.Args[2]))
 	}
 	if err := run(); err != nil {
 		log.Fatal(err)
@@ -59,7 +50,7 @@ func main() {
 func run() error {
 	o := options{workloads: regexp.MustCompile(""), systems: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
 	flag.StringVar(&o.binary, "binary", "bin/barnabas", "the broker to measure")
-	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the secure and queue workloads")
+	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the work queue")
 	flag.StringVar(&o.results, "results", "bin/results.json", "where the samples are saved")
 	flag.TextVar(o.workloads, "run", o.workloads, "run only the workloads that match this `regexp`")
 	flag.TextVar(o.systems, "systems", o.systems, "start only the systems that match this `regexp`, such as 'Barnabas|floor'")
@@ -67,24 +58,16 @@ func run() error {
 	flag.IntVar(&o.rounds, "rounds", 5, "measured rounds per workload and system")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of a round")
 	flag.DurationVar(&o.limit, "limit", 45*time.Minute, "workloads that have not run by then fail")
-	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload that has a warm-up may warm the JVMs; raise -limit to match.\nWith -secure or -sustained, the duration of Kafka's warm-up")
+	flag.IntVar(&o.warmUp, "warm-up", 20, "rounds of twice the duration that a JVM runs before each workload")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
-	flag.BoolVar(&o.secure, "secure", false, "measure the cluster of barnabas init, and the disk's floor; a workload has at most three rounds")
-	flag.BoolVar(&o.sustained, "sustained", false, "run Kafka's own benchmarks on the cluster of barnabas init")
 	partial := flag.Bool("update", false, "replace the published figures that this run measures, and keep the others")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
 	flag.Parse()
 	if flag.NArg() > 0 || o.rounds < 1 || o.round <= 0 {
 		return fmt.Errorf("expected only flags, with positive -rounds and -round; see -help")
 	}
-	if o.warmUp < 0 || o.warmUp > 0 && o.smoke {
-		return fmt.Errorf("-warm-up must not be negative, and has no effect with -smoke")
-	}
 	if *partial && o.smoke {
 		return fmt.Errorf("-update cannot publish the figures of -smoke")
-	}
-	if o.sustained && (o.secure || *partial) {
-		return fmt.Errorf("-sustained goes with neither -secure nor -update")
 	}
 	if *renderOnly != "" {
 		return render(*renderOnly)
@@ -97,7 +80,7 @@ func run() error {
 		return err
 	}
 	if o.previous != "" {
-		if !slices.ContainsFunc([]string{previous, previousFsync}, o.systems.MatchString) {
+		if !o.systems.MatchString(previous) {
 			return fmt.Errorf("-previous has no effect, because -systems does not match %q", previous)
 		}
 		if o.previous, err = filepath.Abs(o.previous); err != nil {
@@ -107,18 +90,8 @@ func run() error {
 	if o.smoke {
 		o.rounds, o.round = 1, 100*time.Millisecond
 	}
-	debug.SetGCPercent(400) // leaves more of the machine to the brokers
-	// Only a whole run replaces all published figures. A longer warm-up can only help the JVMs.
-	publish := onlyFlags("limit", "warm-up")
-	publishedResults := filepath.Join(resultsDir, resultsName)
-	if o.secure {
-		publish = onlyFlags("secure", "warm-up") // the page states the warm-up
-		publishedResults = filepath.Join(resultsDir, secureResultsName)
-	}
-	if o.sustained {
-		publish = onlyFlags("sustained", "limit", "warm-up")
-		publishedResults = filepath.Join(resultsDir, sustainedResultsName)
-	}
+	debug.SetGCPercent(400)                  // leaves more of the machine to the brokers
+	publish := onlyFlags("limit", "warm-up") // only a whole run replaces all published figures, and the page states its warm-up
 	if *partial {
 		if _, err := readResults(publishedResults); err != nil {
 			return fmt.Errorf("-update needs the results of a full run: %w", err)
@@ -131,22 +104,10 @@ func run() error {
 	if o.workloads.String() != "" {
 		suites = append(suites, queueSuite)
 	}
-	if o.secure {
-		suites = secureSuites(o)
-	}
-	if o.sustained {
-		suites = []suite{sustainedSuite(r)}
-	}
 	if err := r.run(ctx, suites...); err != nil {
 		return err
 	}
-	if o.sustained {
-		fmt.Print("\n", r.saved.sustainedTable(), "\n", r.saved.sustainedRatios())
-	}
-	if o.secure {
-		fmt.Print("\n", r.saved.secureTable(), "\n", r.saved.calibration())
-	}
-	if err := r.saved.failures(); err != nil && (o.sustained || ctx.Err() != nil) {
+	if err := r.saved.failures(); err != nil && ctx.Err() != nil {
 		return fmt.Errorf("nothing is published; the samples are in %s: %w", o.results, err)
 	}
 	if publish {

@@ -19,12 +19,11 @@ import (
 
 // process is a server. It runs in dir, and stores its records in dir/data.
 type process struct {
-	dir, addr  string
-	files      map[string]string // written to dir
-	format     []string          // a command that initializes dir
-	args, env  []string
-	ready      func(ctx context.Context, addr string) error
-	fsyncDelay time.Duration // added to each fsync
+	dir, addr string
+	files     map[string]string // written to dir
+	format    []string          // a command that initializes dir
+	args, env []string
+	ready     func(ctx context.Context, addr string) error
 
 	cmd     *exec.Cmd
 	exited  context.Context // canceled by the goroutine that waits for cmd
@@ -62,13 +61,7 @@ func (p *process) start(ctx context.Context) error {
 	cmd := exec.Command(p.args[0], p.args[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.dir, append(os.Environ(), p.env...), output, output
 	p.started = time.Now()
-	stopInjector := func() {}
-	if p.fsyncDelay > 0 {
-		stopInjector, err = withSlowFsyncs(p.fsyncDelay, cmd.Start)
-	} else {
-		err = cmd.Start()
-	}
-	if err != nil {
+	if err := cmd.Start(); err != nil {
 		return err
 	}
 	exited, exit := context.WithCancel(context.Background())
@@ -77,7 +70,6 @@ func (p *process) start(ctx context.Context) error {
 	defer cancel()
 	go func() {
 		_ = cmd.Wait() // usually killed
-		stopInjector()
 		exit()
 		cancel()
 	}()
@@ -108,22 +100,7 @@ func (p *process) cpu() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// jit returns the CPU time of HotSpot's compiler threads.
-func (p *process) jit() (total time.Duration) {
-	threads, _ := filepath.Glob(p.proc("task/*"))
-	for _, thread := range threads {
-		if strings.Contains(field(thread+"/comm", ""), " CompilerThre") {
-			total += time.Duration(numericField(thread+"/schedstat", ""))
-		}
-	}
-	return total
-}
-
 func (p *process) residentMB() float64 { return numericField(p.proc("status"), "VmRSS") * 1024 / 1e6 }
-
-func (p *process) peakResidentMB() float64 {
-	return numericField(p.proc("status"), "VmHWM") * 1024 / 1e6
-}
 
 func (p *process) proc(name string) string {
 	return fmt.Sprintf("/proc/%d/%s", p.cmd.Process.Pid, name)

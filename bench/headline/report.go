@@ -18,17 +18,10 @@ const performancePage = "docs/reference/performance.md"
 var peers = []string{barnabas, kafka3, kafka4, jetStream, rabbitClassic, rabbitLog, activeMQ}
 
 // render writes the charts, and the sections between <!-- bench:NAME --> and <!-- /bench -->.
-// The kinds of run have no section in common.
 func render(path string) error {
 	r, err := readResults(path)
 	if err != nil {
 		return err
-	}
-	if r.Secure {
-		return r.renderSecure()
-	}
-	if r.Sustained {
-		return r.renderSustained()
 	}
 
 	for name, c := range r.charts() {
@@ -114,12 +107,6 @@ func (r *results) bySystem(systems []string, figures ...figure) string {
 	return table(rows) + r.builds(systems[0], figures)
 }
 
-// warmingMark is explained at the top of the page.
-const warmingMark = "†"
-
-// notEstablished stands for a figure with that mark where a reader would take it for a claim.
-const notEstablished = "not established"
-
 func table(rows [][]string) (text string) {
 	for i, row := range rows {
 		text += "| " + strings.Join(row, " | ") + " |\n"
@@ -130,30 +117,16 @@ func table(rows [][]string) (text string) {
 	return text
 }
 
-func (c *cell) mark() string {
-	if c.StillWarming {
-		return warmingMark
-	}
-	return ""
-}
-
 // format returns the median and the range.
 func (c *cell) format(m metric) string {
 	if c.Error != "" {
 		return "failed"
 	}
 	low, median, high := c.spread(m)
-	if m == peakResident { // it is the highest since the process began, so the rounds have no spread
-		return number(high)
-	}
 	if len(c.Rounds) < 2 || math.IsNaN(median) {
-		return number(median) + c.mark()
+		return number(median)
 	}
-	to := "–"
-	if low < 0 {
-		to = " to "
-	}
-	return fmt.Sprintf("%s%s (%s%s%s)", number(median), c.mark(), number(low), to, number(high))
+	return fmt.Sprintf("%s (%s–%s)", number(median), number(low), number(high))
 }
 
 // number rounds to about three significant digits.
@@ -173,11 +146,4 @@ func number(v float64) string {
 		return strconv.FormatFloat(v, 'f', 2, 64)
 	}
 	return strconv.FormatFloat(v, 'f', 3, 64)
-}
-
-func ratio(v float64) string {
-	if math.IsNaN(v) {
-		return "–"
-	}
-	return fmt.Sprintf("%.2f", v)
 }

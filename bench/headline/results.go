@@ -16,51 +16,27 @@ import (
 type metric string
 
 const (
-	cpuPerRecord     metric = "cpu_us_per_record" // without the JIT compiler
-	jitCores         metric = "jit_cores"
-	rate             metric = "records_per_s"
-	consumeRate      metric = "consumed_per_s"
-	p50              metric = "p50_ms"
-	p99              metric = "p99_ms"
-	p999             metric = "p99.9_ms"
-	longest          metric = "max_ms"
-	machinePerRecord metric = "machine_cpu_us_per_record" // with the client and the kernel
-	idleShare        metric = "machine_idle_percent"
-	elapsed          metric = "elapsed_ms"
-	resident         metric = "resident_mb"
-	coreShare        metric = "core_percent"
-	callRate         metric = "system_calls_per_s"
-	peakResident     metric = "peak_resident_mb"
-	syncInTurn       metric = "in_turn_ms"
-	syncAtOnce       metric = "at_once_ms"
-	syncFileSystem   metric = "syncfs_ms"
-	syncOneFile      metric = "one_file_ms"
+	cpuPerRecord metric = "cpu_us_per_record"
+	rate         metric = "records_per_s"
+	consumeRate  metric = "consumed_per_s"
+	p50          metric = "p50_ms"
+	p99          metric = "p99_ms"
+	elapsed      metric = "elapsed_ms"
+	resident     metric = "resident_mb"
 )
 
 // sample is the result of one round.
 type sample map[metric]float64
 
-// setLatencies sorts times in ms, and records their percentiles.
-func (s sample) setLatencies(all []float64) {
-	slices.Sort(all)
-	n := len(all)
-	s[p50], s[p99], s[p999], s[longest] = all[n/2], all[n*99/100], all[n*999/1000], all[n-1]
-}
-
 // cell holds the rounds of one workload on one system.
 type cell struct {
 	Workload, System string
-	Build            string   // of Barnabas in that run
-	WarmUp           []sample `json:",omitempty"`
-	WarmUpSeconds    int      `json:",omitempty"` // of the system, before all workloads
+	Build            string // of Barnabas in that run
 	Rounds           []sample
-	StillWarming     bool   `json:",omitempty"`
 	Error            string `json:",omitempty"`
 }
 
 type results struct {
-	Secure      bool       `json:",omitempty"` // of "make bench-secure"
-	Sustained   bool       `json:",omitempty"` // of "make bench-sustained"
 	Environment [][]string // pairs of name and value
 	Seconds     int
 	Cells       []*cell
@@ -133,14 +109,4 @@ func (c *cell) spread(m metric) (low, median, high float64) {
 func (c *cell) median(m metric) float64 {
 	_, median, _ := c.spread(m)
 	return median
-}
-
-// warm reports whether a JVM has stopped improving: its last two rounds did not
-// beat the earlier ones by 5%, and its compiler used under 10% of a core in both.
-func warm(rounds []sample) bool {
-	if len(rounds) < 4 {
-		return false
-	}
-	earlier, last := rounds[:len(rounds)-2], rounds[len(rounds)-2:]
-	return sorted(last, cpuPerRecord)[0] > 0.95*sorted(earlier, cpuPerRecord)[0] && sorted(last, jitCores)[1] < 0.1
 }

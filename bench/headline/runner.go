@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,18 +12,14 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 )
 
 // suite is a list of workloads that share running systems.
 type suite struct {
-	startup   time.Duration // its share of the schedule
+	onDemand  bool // the workloads start the systems themselves
 	systems   func(*runner) []*system
 	workloads []workload
-	// warmUp, if set, warms each system for all workloads before the first is measured.
-	warmUp func(*runner, context.Context, *system, []workload)
 }
 
 // round applies a load for about d, and measures it.
@@ -32,23 +27,20 @@ type round func(ctx context.Context, s *system, d time.Duration) (sample, error)
 
 type workload struct {
 	name, title string
-	budget      time.Duration // its share of the schedule; unused time goes to later workloads
 	round       round
-	warmUp      round              // its part in the suite's warmUp
 	only        func(*system) bool // nil selects all systems
 	length      int                // of a round, in multiples of -round; default 1
-	rounds      int                // if set, that many rounds and no adaptive warm-up
-	setup       time.Duration      // extends the timeout of a round
+	rounds      int                // if set, at most that many rounds, and no warm-up
 }
 
 // runner is modified by the main goroutine only.
 type runner struct {
 	options
-	dir        string
-	port       int // the last one assigned
-	began, due time.Time
-	saved      results
-	running    []*system
+	dir     string
+	port    int // the last one assigned
+	began   time.Time
+	saved   results
+	running []*system
 }
 
 func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
@@ -59,10 +51,8 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 	}
 	defer os.RemoveAll(r.dir)
 	defer r.stopSystems()
-	r.began, r.due, r.port = time.Now(), time.Now(), 20000
+	r.began, r.port = time.Now(), 20000
 	r.saved.Environment = environment(r.options, r.dir)
-	r.saved.Secure = r.secure
-	r.saved.Sustained = r.sustained
 	var names []string
 	for _, s := range suites {
 		for _, w := range s.workloads {
@@ -74,12 +64,6 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 	}
 	if len(r.saved.Cells) == 0 {
 		systems := append(slices.Clone(peers), floor, previous)
-		if r.secure {
-			systems = slices.Concat(defaultSystems, []string{noFsync, slowDisk, injectorAlone, previousFsync, floor, slowFloor})
-		}
-		if r.sustained {
-			systems = slices.Concat(defaultSystems, []string{noFsync, kafkaFsync, previousFsync, floor})
-		}
 		return fmt.Errorf("nothing matches -run and -systems; the workloads are %v, and the systems %q",
 			slices.Compact(slices.Sorted(slices.Values(names))), systems)
 	}
@@ -100,22 +84,17 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 	if len(workloads) == 0 {
 		return nil
 	}
-	r.due = r.due.Add(suite.startup)
 	for _, s := range suite.systems(r) {
 		needed := slices.ContainsFunc(workloads, func(w workload) bool { return r.selects(w, s) })
 		if !needed {
 			continue
 		}
 		r.running = append(r.running, s)
-		if suite.startup > 0 { // otherwise the workloads start the systems
+		if !suite.onDemand {
 			_, s.failed = r.bounded(ctx, r.round, func(ctx context.Context) (sample, error) { return nil, s.start(ctx) })
-		}
-		if suite.warmUp != nil && s.failed == nil && !r.smoke {
-			suite.warmUp(r, ctx, s, workloads)
 		}
 	}
 	for _, w := range workloads {
-		r.due = r.due.Add(w.budget + r.warmUp)
 		r.compare(ctx, w, slices.DeleteFunc(slices.Clone(r.running), func(s *system) bool { return !r.selects(w, s) }))
 		r.saved.Seconds = int(time.Since(r.began).Seconds())
 		if err := r.saved.save(r.results); err != nil {
@@ -141,76 +120,50 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 	cells := make([]*cell, len(systems))
 	for i, s := range systems {
 		cells[i] = &cell{Workload: w.name, System: s.name, Build: build(r.binary)}
-		cells[i].WarmUp = s.warmUps[w.name]
-		cells[i].WarmUpSeconds = int(s.warmedFor.Seconds())
 		if s.failed != nil {
 			cells[i].Error = s.failed.Error()
 		}
 	}
-	setup := make([]time.Duration, len(systems)) // what the latest round took beyond its nominal duration
-	step := func(i int, d time.Duration, into *[]sample) {
+	step := func(i int, d time.Duration) sample {
 		if cells[i].Error != "" {
-			return
+			return nil
 		}
-		s, began := systems[i], time.Now()
-		got, err := r.measureRound(ctx, w, s, d)
+		s := systems[i]
+		got, err := r.bounded(ctx, d, func(ctx context.Context) (sample, error) { return w.round(ctx, s, d) })
 		if errors.Is(err, context.DeadlineExceeded) {
 			if s.timeouts++; s.timeouts == 2 { // a hung system must not use up the run
 				s.failed = errors.New("two earlier workloads timed out")
 			}
 		}
 		if err != nil {
-			cells[i].Error, setup[i] = err.Error(), 0
-			return
+			cells[i].Error = err.Error()
+			return nil
 		}
-		setup[i] = time.Since(began) - d
-		*into = append(*into, got)
+		return got
 	}
-	warming := func(c *cell) bool { return c.StillWarming && c.Error == "" }
+
 	rounds := r.rounds
 	if w.rounds > 0 {
 		rounds = min(rounds, w.rounds)
 	} else if !r.smoke {
-		for i, c := range cells {
-			step(i, d, &c.WarmUp)
-			c.StillWarming = systems[i].jvm
-		}
-		spare := func() time.Duration {
-			left := time.Until(r.due)
-			for _, t := range setup {
-				left -= time.Duration(rounds) * (t + d)
-			}
-			return left
-		}
-		// Two warm-up rounds matter more than the last two measured ones.
-		for n := 0; slices.ContainsFunc(cells, warming) && (spare() > 0 || n < 2 && time.Now().Before(r.due)); n++ {
-			for i, c := range cells {
-				if warming(c) {
-					step(i, 2*d, &c.WarmUp)
-					c.StillWarming = !warm(c.WarmUp)
-				}
+		for i, s := range systems {
+			step(i, d)
+			for n := 0; s.jvm && n < r.warmUp; n++ {
+				step(i, 2*d)
 			}
 		}
 	}
-	const minRounds, grace = 3, 5 * time.Second // for a run that is behind its schedule
-	for n := 0; n < rounds && (n < minRounds || time.Since(r.due) < grace); n++ {
+	for n := range rounds {
 		for turn := range cells {
 			i := (n + turn) % len(cells)
-			step(i, d, &cells[i].Rounds)
+			if got := step(i, d); got != nil {
+				cells[i].Rounds = append(cells[i].Rounds, got)
+			}
 		}
 	}
-	for i, c := range cells {
-		compiling := w.rounds > 0 && c.median(jitCores) >= 0.1
-		if compiling || c.gainedSince(systems[i].warmUps[w.name]) || slices.Contains(systems[i].unsteady, w.name) {
-			c.StillWarming = true
-		}
-	}
+
 	r.saved.Cells = append(r.saved.Cells, cells...)
-	if r.secure || r.sustained { // their workloads have fixed rounds, and no budgets
-		log.Print(w.name)
-	} else {
-		log.Printf("%s (%v ahead of schedule)", w.name, time.Until(r.due).Round(time.Second))
-	}
+	log.Print(w.name)
 	for _, c := range cells {
 		fmt.Printf("  %-24s%s", c.System, c.Error)
 		if c.Error == "" {
@@ -280,27 +233,4 @@ func repeat(d time.Duration, f func() (int, error)) (total int, err error) {
 			return total, err
 		}
 	}
-}
-
-// together calls f(0) to f(n-1) concurrently, waits for all, and returns one of their errors.
-func together(n int, f func(i int) error) error {
-	var running sync.WaitGroup
-	errs := make([]error, n)
-	for i := range n {
-		running.Go(func() { errs[i] = f(i) })
-	}
-	running.Wait()
-	return cmp.Or(errs...)
-}
-
-// repeatTogether is repeat in n goroutines, which share a deadline.
-func repeatTogether(n int, d time.Duration, f func(i int) (int, error)) (int, error) {
-	var total atomic.Int64
-	end := time.Now().Add(d)
-	err := together(n, func(i int) error {
-		count, err := repeat(time.Until(end), func() (int, error) { return f(i) })
-		total.Add(int64(count))
-		return err
-	})
-	return int(total.Load()), err
 }

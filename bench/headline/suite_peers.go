@@ -31,18 +31,17 @@ const prefetch = 1000
 
 // peerSuite compares the throughput and latency of one client across messaging systems.
 var peerSuite = suite{
-	startup: 15 * time.Second,
 	systems: func(r *runner) []*system {
-		byTopic := brokerOptions{properties: []string{fsyncNoTopic}} // the workloads with fsync ask for it
+		byTopic := brokerOptions{properties: []string{"log.flush.visible.topics=none"}} // the workloads with fsync ask for it
 		return []*system{r.kafkaSystem(barnabas, byTopic), r.kafkaSystem(kafka3, brokerOptions{}), r.kafkaSystem(kafka4, brokerOptions{}),
 			r.nats(false, true), r.rabbitMQ(rabbitClassic), r.rabbitMQ(rabbitLog), r.activeMQ(false, true), r.floorSystem()}
 	},
 	workloads: []workload{
-		{name: "single", title: "Single messages", budget: 50 * time.Second, round: queueOptions{batch: 1}.round, only: isBroker},
-		{name: "batch", title: "Batches of 100", budget: 55 * time.Second, round: queueOptions{batch: 100}.round, only: isBroker},
-		{name: "single-fsync", title: "Single, fsync", budget: 40 * time.Second, round: queueOptions{batch: 1, fsync: true}.round, only: isBroker},
-		{name: "batch-fsync", title: "Batches, fsync", budget: 40 * time.Second, round: queueOptions{batch: 100, fsync: true}.round, only: isBroker},
-		{name: "latency", budget: 70 * time.Second, length: 2, round: latency},
+		{name: "single", title: "Single messages", round: queueOptions{batch: 1}.round, only: isBroker},
+		{name: "batch", title: "Batches of 100", round: queueOptions{batch: 100}.round, only: isBroker},
+		{name: "single-fsync", title: "Single, fsync", round: queueOptions{batch: 1, fsync: true}.round, only: isBroker},
+		{name: "batch-fsync", title: "Batches, fsync", round: queueOptions{batch: 100, fsync: true}.round, only: isBroker},
+		{name: "latency", length: 2, round: latency},
 	},
 }
 

@@ -20,14 +20,13 @@ import (
 // queueSuite compares work queues. Every system fsyncs messages and acknowledgements, and
 // each message is acknowledged by itself. It runs only if -run selects it.
 var queueSuite = suite{
-	startup: 15 * time.Second,
 	systems: func(r *runner) []*system {
 		o := brokerOptions{properties: []string{"log.flush.interval.messages=1", "offsets.topic.replication.factor=1", "share.coordinator.state.topic.num.partitions=1",
 			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"}}
 		all := []*system{r.kafkaSystem(barnabas, o), r.kafkaSystem(kafka4, o), r.rabbitMQ(rabbitLog), r.activeMQ(false, true)}
 		return append(all, r.previousRelease(o)...)
 	},
-	workloads: []workload{{name: "work-queue", budget: 150 * time.Second, length: 4, round: workQueue}},
+	workloads: []workload{{name: "work-queue", length: 4, round: workQueue}},
 }
 
 // A worker consumes n messages and acknowledges each.

@@ -9,11 +9,12 @@ import (
 
 // startupSuite starts each system on an empty directory.
 var startupSuite = suite{
+	onDemand: true,
 	systems: func(r *runner) []*system {
 		return []*system{r.kafkaSystem(barnabas, brokerOptions{}), r.kafkaSystem(kafka3, brokerOptions{}),
 			r.kafkaSystem(kafka4, brokerOptions{}), r.nats(false), r.rabbitMQ(rabbitClassic), r.activeMQ(false)}
 	},
-	workloads: []workload{{name: "startup", budget: 75 * time.Second, rounds: 3, round: startAndIdle}},
+	workloads: []workload{{name: "startup", rounds: 3, round: startAndIdle}},
 }
 
 func startAndIdle(ctx context.Context, s *system, d time.Duration) (sample, error) {

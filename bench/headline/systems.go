@@ -14,8 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -30,7 +28,7 @@ const (
 	activeMQ      = "ActiveMQ"
 )
 
-// system is a broker or a cluster under measurement.
+// system is a broker under measurement.
 type system struct {
 	name     string
 	jvm      bool
@@ -39,33 +37,11 @@ type system struct {
 	open     func(context.Context, *system, queueOptions) (queue, error)
 	failed   error // why it takes no further part
 	timeouts int
-
-	// Only the secure run sets these.
-	dir           string                               // the output of barnabas init, or where the floor writes
-	launch        func(context.Context, *system) error // replaces the usual startup
-	firstID       int                                  // of the brokers
-	password      string                               // the application's
-	clientOptions []kgo.Opt
-	fsyncDelay    time.Duration       // of the floor
-	warmUps       map[string][]sample // by workload
-	unsteady      []string            // the workloads whose warm-up ended before two rounds agreed
-	warmedFor     time.Duration
 }
 
 func (s *system) addr() string { return s.brokers[0].addr }
 
-func (s *system) addrs() (all []string) {
-	for _, p := range s.brokers {
-		all = append(all, p.addr)
-	}
-	return all
-}
-
 func (s *system) start(ctx context.Context) error {
-	if s.launch != nil {
-		return s.launch(ctx, s)
-	}
-
 	for _, p := range slices.Concat(s.helpers, s.brokers) {
 		if err := p.install(ctx); err != nil {
 			return err
@@ -87,27 +63,21 @@ func (s *system) stop() {
 
 // measure runs a load that returns its number of records.
 func (s *system) measure(load func() (int, error)) (sample, error) {
-	usage := func() (cpu, jit time.Duration) {
+	usage := func() (cpu time.Duration) {
 		for _, p := range s.brokers {
-			if s.jvm {
-				jit += p.jit()
-			}
 			cpu += p.cpu()
 		}
-		return cpu - jit, jit
+		return cpu
 	}
-	cpuBefore, jitBefore := usage()
+	cpuBefore := usage()
 	began := time.Now()
 	records, err := load()
 	seconds := time.Since(began).Seconds()
-	cpu, jit := usage()
+	cpu := usage()
 	if slices.ContainsFunc(s.brokers, func(p *process) bool { return p.exited.Err() != nil }) {
 		err = errors.Join(err, errors.New("a broker has exited"))
 	}
 	got := sample{cpuPerRecord: (cpu - cpuBefore).Seconds() * 1e6 / float64(records), rate: float64(records) / seconds}
-	if s.jvm {
-		got[jitCores] = (jit - jitBefore).Seconds() / seconds
-	}
 	return got, err
 }
 
@@ -137,11 +107,10 @@ func accepts(_ context.Context, addr string) error {
 	return c.Close()
 }
 
-// java has the heap and collector of kafka-server-start.sh. Compiler threads must
-// not exit, or their CPU time would be lost.
+// java has the heap and collector of kafka-server-start.sh.
 func java(classPath string, args ...string) []string {
 	return append([]string{"java", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-		"-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-XX:-UseDynamicNumberOfCompilerThreads", "-XX:+PerfDisableSharedMem",
+		"-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-XX:+PerfDisableSharedMem",
 		"-Djava.io.tmpdir=.", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath}, args...)
 }
 
@@ -191,7 +160,7 @@ func (r *runner) release(name, binary string, o brokerOptions) *system {
 // kafkaSystem configures one broker of barnabas, kafka3 or kafka4.
 func (r *runner) kafkaSystem(name string, o brokerOptions) *system {
 	p := r.newProcess()
-	p.ready = listsBrokers(1)
+	p.ready = listsItself
 	s := &system{name: name, jvm: name != barnabas, open: openKafka, brokers: []*process{p}}
 
 	listeners := "listeners=PLAINTEXT://" + p.addr

@@ -7,7 +7,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 /**
  * Paced PROPERTIES TOPIC PAYLOADS measures the latency of Kafka's producer. ProducerPerformance cannot: it reports whole
  * milliseconds, and would catch up after each stop. For each line "MILLISECONDS RATE" it sends for that long, and prints
- * "figures P50 P99" in milliseconds. RATE is in records a second, or "one" to wait for each record, or "max".
+ * "done P50 P99" in milliseconds. RATE is in records a second, or "one" to wait for each record, or "max".
  */
 public class Paced {
     static Producer<byte[], byte[]> producer;
@@ -30,7 +30,7 @@ public class Paced {
             acknowledged = 0;
             send(in.nextLong() * 1_000_000, in.next());
             Arrays.sort(latencies, 0, acknowledged);
-            System.out.println("figures " + latencies[acknowledged / 2] / 1e6 + " " + latencies[(int) (acknowledged * 0.99)] / 1e6);
+            System.out.println("done " + latencies[acknowledged / 2] / 1e6 + " " + latencies[(int) (acknowledged * 0.99)] / 1e6);
         }
     }
 
