@@ -24,12 +24,13 @@ const (
 	baselineBytes = 64 << 20
 	// baselineAge is how long a baseline is relied on.
 	baselineAge = 2 * time.Minute
-	// attempt is how long gathering must last to count as a success.
-	attempt = 3 * time.Second
+	// attempt is how long gathering is tried, unless it loses the share clearLoss of the rate.
+	attempt   = 3 * time.Second
+	clearLoss = 0.3
 	// pausePerLoss keeps the cost of failed attempts at half a percent of the rate.
 	pausePerLoss = 200
 	// minLoss is what a failed attempt is taken to have cost at least, since it has also added latency.
-	minLoss = 0.1
+	minLoss = 0.05
 )
 
 // window is what a directory's commits did in some time.
@@ -110,13 +111,14 @@ func (s state) afterGathering(w window) state {
 	}
 
 	s.recent = s.recent.faded().plus(w)
+	loss := 1 - s.recent.rate()/s.baseline.rate()
 	switch {
+	case s.age < attempt && loss < clearLoss: // a window or two prove little
+		return s
 	case s.age < baselineAge && s.recent.pays(s.baseline):
 		return s
-	case s.age >= attempt: // the load has changed, or may have
+	case s.age-w.length >= attempt || w.length >= attempt: // the load has changed, or may have
 		return state{}
 	}
-
-	loss := max(1-s.recent.rate()/s.baseline.rate(), minLoss)
-	return state{pause: time.Duration(loss * pausePerLoss * float64(s.age))}
+	return state{pause: time.Duration(max(loss, minLoss) * pausePerLoss * float64(s.age))}
 }
