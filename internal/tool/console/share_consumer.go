@@ -218,7 +218,7 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 	out := bufio.NewWriterSize(c.RawOut(), 1<<16)
 	topic := newSubscription(k, &consoleConsumer{topic: c.Args.Text("topic"), props: o.props})
 	if o.worker != nil {
-		topic.take = awaitJob
+		topic.take = o.worker.search.await
 	}
 	consuming, stop := context.WithCancel(c.Context)
 	defer stop()

@@ -9,27 +9,19 @@ import (
 
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
-	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const (
-	// maxRenewInterval also keeps the connection from being closed as idle, which would end its locks.
-	maxRenewInterval = 5 * time.Second
-	// fetchWait is the least that the client allows. It asks one broker at a time, so each job
-	// waits that long for every broker that has none.
-	fetchWait = 10 * time.Millisecond
-	// A worker that has had no job for idleAfter pauses for idlePause between its fetches.
-	idleAfter = time.Second
-	idlePause = 100 * time.Millisecond
-)
+// maxRenewInterval also keeps the connection from being closed as idle, which would end its locks.
+const maxRenewInterval = 5 * time.Second
 
 // shareWorker runs the command of --exec for one job of a queue at a time.
 type shareWorker struct {
 	job     *jobRunner
 	decoder records.Decoder
+	search  jobSearch
 	// fetched is the newest job that the client has locked. As a poll returns, the client may fetch
 	// one more, which waits for the running job. The client's goroutines set it.
 	fetched atomic.Pointer[lockedJob]
@@ -65,21 +57,7 @@ func newShareWorker(c *cli.Call, client map[string]string) (*shareWorker, error)
 
 // options make the client lock single jobs, since a crash costs each locked job an attempt.
 func (w *shareWorker) options() []kgo.Opt {
-	return []kgo.Opt{kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.WithHooks(w), kgo.FetchMaxWait(fetchWait)}
-}
-
-// awaitJob polls for one job, since the next poll would accept another that has not run.
-// The client fetches only during a poll, so the pauses spare the brokers the requests of an idle worker.
-func awaitJob(ctx context.Context, k *kgo.Client) kgo.Fetches {
-	for limit := idleAfter; ; limit = fetchWait {
-		poll, cancel := context.WithTimeout(ctx, limit)
-		fetches := k.PollRecords(poll, 1)
-		cancel()
-		if ctx.Err() != nil || !errors.Is(fetches.Err0(), context.DeadlineExceeded) || fetches.NumRecords() > 0 {
-			return fetches
-		}
-		pacing.Sleep(ctx, idlePause) // the next poll reports the end of ctx
-	}
+	return append(w.search.options(), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.WithHooks(w))
 }
 
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.

@@ -183,6 +183,9 @@ func (s *script) delivery() {
 	s.note("accept in a fetch", a.send(a.request(4, 0, acks(12, 15, accept))))
 	a.conn.Close()
 	s.note("disconnecting releases", b.fetch(4))
+	impatient := b.request(4, time.Hour)
+	impatient.MinBytes = 0
+	s.note("a minimum of 0 bytes does not wait", b.send(impatient))
 	s.note("finish", b.acknowledgeAt(-1, false, acks(16, 19, accept)), s.offsetsOf("workers", "jobs", false))
 }
 
