@@ -82,12 +82,6 @@ func TestHealthyGroupsRaiseNoWarning(t *testing.T) {
 			g.leave()
 			w.run(day)
 		}},
-		{"a deleted aborted tail, after a restart", time.Hour, func(w *groupWorld, _ *worldGroup) {
-			w.writeHidden(50)
-			w.run(2 * time.Hour)
-			w.restart()
-			w.run(time.Hour)
-		}},
 		{"a deleted marker, after a restart", time.Hour, func(w *groupWorld, g *worldGroup) {
 			w.writeHidden(1)
 			w.run(2 * time.Hour)

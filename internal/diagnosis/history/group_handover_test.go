@@ -129,3 +129,12 @@ func TestTheCommandOfAStallSkipsARecordOrDeletesAGroupWithoutMembers(t *testing.
 	g.leave()
 	wantCommand("barnabas groups delete --group billing")
 }
+
+func TestADeletedAbortedTailIsNoLossForANewCoordinator(t *testing.T) {
+	w, _ := newGroupWorld(t, time.Hour)
+	w.writeHidden(50)
+	w.run(2 * time.Hour)
+	w.moveGroups()
+	w.run(time.Hour)
+	w.wantNoneSoFar()
+}

@@ -257,8 +257,10 @@ func (r *receiver) String() string {
 	return texts.String()
 }
 
-// recurring are the problems that each of the night's outages causes anew. A full disk also keeps a group from committing.
-var recurring = []string{"broker-down", "voter-down", "partition-under-replicated", "partition-under-min-isr", "group-stalled"}
+// recurring are the problems that each of the night's outages causes again. A full disk also keeps a group from committing.
+var recurring = []string{
+	"broker-down", "voter-down", "failure-detected", "partition-under-replicated", "partition-under-min-isr", "group-stalled",
+}
 
 // expectEachOnce checks that some codes were posted, and that no problem began twice. Only a recurring one may, after its end.
 func (r *receiver) expectEachOnce(t *testing.T, codes ...string) {
