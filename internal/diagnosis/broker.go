@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"context"
 	"crypto/x509"
+	"slices"
 	"time"
 
 	"barnabas/internal/backup"
@@ -144,7 +145,20 @@ func (b *Broker) brokers() *balance.Cluster {
 // snapshot returns this broker's metadata, with the partitions that keep accepts.
 func (b *Broker) snapshot(keep func(*metadata.Partition) bool) *balance.Cluster {
 	c := b.brokers()
-	for _, t := range b.Metadata.Topics() {
+	topics := b.Metadata.Topics()
+
+	// The history calls this every ten seconds, and a growing slice was half of all that it allocated.
+	kept := 0
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if keep(p) {
+				kept++
+			}
+		}
+	}
+	c.Partitions = slices.Grow(c.Partitions, kept)
+
+	for _, t := range topics {
 		for _, p := range t.Partitions {
 			if len(p.Replicas) == 0 || !keep(p) {
 				continue
