@@ -122,9 +122,9 @@ func lostRecordsProblem(id string, a affected) problem.Problem {
 	}
 	cause += " to retention or a deletion"
 	return survey.GroupLostRecords.New(groupResource(id), cause, groupCommand(id, problem.Remedy{
-		Text: "Only a backup or their producer can bring the records back. The warning ends 24 hours after the last loss. " +
-			"The command says whether the group still lags, and why.",
-		Command: []string{"why"},
+		Text: "Only a backup or their producer can bring the records back. barnabas why --group says whether it can lose more. " +
+			"Then the command ends this warning, which otherwise stays for 24 hours.",
+		Command: []string{"acknowledge-loss"},
 	}))
 }
 

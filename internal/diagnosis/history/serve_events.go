@@ -38,7 +38,7 @@ func (s *Service) collectEvents(out *eventreq.Response, v *viewer, in eventreq.R
 
 			// No event ends after its line was added, but one that lasts begins long before.
 			var e entry
-			if at >= in.Since && json.Unmarshal(body, &e) == nil {
+			if at >= in.Since && json.Unmarshal(body, &e) == nil && e.Kind != "" {
 				list.add(e)
 			}
 		})

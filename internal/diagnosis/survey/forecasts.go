@@ -35,7 +35,7 @@ var (
 		Code: "group-lost-records", Severity: problem.Warning,
 		Meaning: "Records were deleted before a group had [read them](forecasts.md#lost-records). `status --strict` ignores it.",
 		Remedy: "Restore the records from a backup if the application needs them, and keep the group from losing more. " +
-			"The warning ends 24 hours after the last loss, or when the group is deleted.",
+			"The warning ends 24 hours after the last loss, with `barnabas acknowledge-loss --group`, or when the group is deleted.",
 		Runbook: "docs/recover/group-behind.md",
 	})
 )

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"errors"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/eventreq"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -20,8 +23,9 @@ func AcknowledgeLossCommand() *cli.Command {
 			Details: "It ends the reports that a topic may have lost acknowledged records, and of the transactions that were aborted because of it. " +
 				"The records that late replicas have set aside then expire after log.set.aside.retention.ms, counted from their truncation, " +
 				"so restore what you need first. A broker that is down keeps its files, and reports them when it is back. " +
+				"With --group, it ends the warning that the group has lost unread records. A later loss is reported again. " +
 				"It needs Alter on the cluster.",
-			Options:          []string{"topic", "all-topics", "dry-run"},
+			Options:          []string{"topic", "all-topics", "group", "dry-run"},
 			Examples:         []string{"barnabas acknowledge-loss --topic orders --profile prod"},
 			NoDefaultCluster: true,
 		}},
@@ -29,6 +33,7 @@ func AcknowledgeLossCommand() *cli.Command {
 			bootstrapOption, cli.CommandConfig,
 			{Name: "topic", Arg: "topic", Topic: true, Text: "The topic."},
 			{Name: "all-topics", Text: "Acknowledge the losses of all topics, including the internal ones."},
+			{Name: "group", Arg: "name", Text: "The group that has lost unread records."},
 			cli.DryRun,
 		},
 		IgnoresArguments: true,
@@ -40,8 +45,11 @@ func AcknowledgeLossCommand() *cli.Command {
 // or all, and to let the records that it has set aside expire. It prints the totals. A dry run
 // checks only that the cluster is reachable, and not what there is to acknowledge.
 func runAcknowledgeLoss(c *cli.Call) error {
-	if c.Args.Count("topic", "all-topics") != 1 {
-		return cli.Usage("Specify either --topic or --all-topics.")
+	if c.Args.Count("topic", "all-topics", "group") != 1 {
+		return cli.Usage("Specify either --topic or --all-topics, or else --group.")
+	}
+	if c.Args.Has("group") {
+		return acknowledgeGroup(c)
 	}
 
 	var request adminreq.AcknowledgeRequest
@@ -77,6 +85,42 @@ func runAcknowledgeLoss(c *cli.Call) error {
 		default:
 			c.Printf("Acknowledged: %d partitions, %d aborted transactions, %d set-aside files.\n",
 				total.Partitions, total.Transactions, total.Files)
+		}
+		return nil
+	})
+}
+
+// acknowledgeGroup asks a group's coordinator to end its warnings of lost records.
+func acknowledgeGroup(c *cli.Call) error {
+	group, err := c.Args.One("group")
+	if err != nil {
+		return err
+	}
+
+	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
+		coordinator, err := operation.AskCoordinator(k, func(admin *kadm.Client) (kadm.FindCoordinatorResponse, error) {
+			found := admin.FindGroupCoordinators(c.Context, group)[group]
+			return found, found.Err
+		})
+		if err != nil {
+			return err
+		}
+		if c.DryRun() {
+			c.Would("end any warning that group %q has lost unread records", group)
+			return c.EndDryRun(nil)
+		}
+
+		var records int64
+		request := eventreq.AcknowledgeRequest{Group: group}
+		switch err := command.Call(c.Context, k.Broker(int(coordinator.NodeID)).Request, eventreq.AcknowledgeCommand, request, &records); {
+		case err != nil:
+			return err
+		case c.JSON:
+			return c.PrintJSON(map[string]int64{"records": records})
+		case records == 0:
+			c.Printf("There is nothing to acknowledge.\n")
+		default:
+			c.Printf("Acknowledged: %s.\n", prose.Count(records, "unread record"))
 		}
 		return nil
 	})

@@ -100,8 +100,17 @@ func TestEachForecastOfAGroupShowsEverywhereAndClears(t *testing.T) {
 			o.restart()
 			o.Await("status", `group "audit" has lost 3 unread records of topic "orders"`)
 		},
-		cure: func(o observer) { o.Run("groups delete audit") },
 	}})
+
+	// The acknowledgement outlasts a restart, and hides no later loss.
+	o.restart()
+	o.Produce("orders", "d=", "e=")
+	o.Commit("audit", "orders", 0, 3)
+	stall(o.User, "witness")
+	fixture.Lacks(t, o.Run("status"), "has lost")
+	o.DeleteRecords("orders", 0, 5)
+	o.Await("status", `group "audit" has lost 2 unread records`)
+	o.Succeeds("events --group audit", "acknowledged the lost records of group audit")
 }
 
 func TestRunningGroupsKeepTheirLossesAndAHiddenTopicItsName(t *testing.T) {
