@@ -129,12 +129,6 @@ func runLanes(lanes []lane, t *tally) {
 func execute(c command, t *tally) {
 	cmd := exec.Command("env", c.args...)
 	cmd.Env = append(os.Environ(), "BARNABAS_LOGS="+t.logs)
-	if c.compileOnly {
-		if start(cmd) == nil {
-			_ = cmd.Wait() // the tests report the same errors
-		}
-		return
-	}
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()
 	if err == nil {

@@ -31,8 +31,7 @@ type testPackage struct {
 	hasVariants bool
 	// concurrent is true if the package or its tests start a goroutine.
 	concurrent bool
-	// importsConcurrent is true if something that they import can start one. The state of such
-	// a goroutine belongs to another package, whose own tests CI runs with the race detector.
+	// importsConcurrent is true if something that they import can start one.
 	importsConcurrent bool
 }
 

@@ -15,7 +15,7 @@ type tier string
 const (
 	// goOnly has the test files without a build tag. They need only Go.
 	goOnly tier = "test"
-	// interop has the packages with files under that build tag, and the race detector.
+	// interop has the packages with files under that build tag, and the race detector for racedInCI.
 	interop tier = "test-interop"
 	// release has the tests with real programs in every variant, and whatever else CI leaves out.
 	release tier = "test-release"
@@ -31,23 +31,29 @@ var inProcess = []string{
 	"test/coordination/zkcompat", "test/coordination/zookeeper",
 }
 
-// longest start first, so that none is alone at the end.
-var longest = []string{
-	"test/applications/groups", "test/durability/replication", "test/brokers/cluster", "test/durability/safeguards",
-	"test/coordination/quorum", "test/brokers/limits", "test/durability/storage", "test/operations/tools",
-	"test/access/security", "test/upgrades/compat", "test/applications/interop", "test/upgrades/changeover",
-	"test/packaging/install", "test/operations/ui", "test/features/mirror", "test/features/tier",
-	"test/features/backup", "test/operations/metrics", "test/operations/runbooks", "test/upgrades/migration",
-	"test/upgrades/kraft", "test/protocol/api", "test/scenarios",
-
-	"internal/storage", "test/coordination/keeper", "test/applications/client", "internal/zk/keeper",
-	"internal/server", "internal/broker", "internal/zk/quorum", "test/coordination/zkcompat",
-	"test/coordination/zookeeper", "test/coordination/controller", "internal/security/kerberos",
-	"internal/tool/provision", "internal/ui",
+// racedInCI are the packages whose goroutines share the most state. Each other package would cost CI a
+// second compilation, a second link and a slow run, so "make test-release" gives it to the race detector.
+var racedInCI = []string{
+	"client", "test/applications/client", "internal/broker", "internal/server", "internal/replica", "internal/replica/delivery",
+	"internal/cluster/controller", "internal/coordinator/group", "internal/coordinator/txn", "internal/zk/quorum",
+	"internal/zk/zookeeper", "internal/backup", "internal/mirror", "internal/tier", "internal/diagnosis/history",
 }
 
-// The simulation's fixed seeds begin at 1. Those of interop follow those of goOnly.
-const goOnlySeeds, interopSeeds = 20, 100
+// longest start first, so that none is alone at the end.
+var longest = []string{
+	"test/upgrades/compat", "test/operations/tools", "test/features/mirror", "test/durability/safeguards",
+	"test/durability/storage", "test/features/backup", "test/access/security", "test/durability/replication",
+	"test/operations/ui", "test/applications/groups", "test/operations/runbooks", "test/brokers/cluster",
+	"test/coordination/quorum", "test/durability/power", "test/durability/rejoin", "test/upgrades/changeover",
+	"test/coordination/keeper", "test/features/tier", "test/operations/metrics", "test/features/registry",
+	"test/operations/problems", "test/features/rest", "test/protocol/api", "test/scenarios",
+
+	"internal/storage", "test/applications/client", "internal/zk/keeper", "internal/server", "internal/broker",
+	"internal/zk/quorum", "internal/security/kerberos", "internal/tool/provision", "internal/ui",
+}
+
+// The simulation's fixed seeds begin at 1. Each tier continues after the seeds of the one before.
+const goOnlySeeds, interopSeeds, releaseSeeds = 20, 30, 70
 
 // options are the command's flags.
 type options struct {
@@ -63,8 +69,7 @@ type options struct {
 type (
 	lane    []command // run in order
 	command struct {
-		args        []string // of env(1)
-		compileOnly bool
+		args []string // of env(1)
 	}
 )
 
@@ -80,11 +85,6 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 	rank := func(p testPackage) int { return slices.Index(append(slices.Clone(longest), p.path), p.path) }
 	slices.SortStableFunc(packages, func(a, b testPackage) int { return cmp.Compare(rank(a), rank(b)) })
 
-	b := builder{o, wanted}
-	if o.tier == release {
-		return []lane{b.releaseLane(packages)}, nil
-	}
-
 	var simulation, others []testPackage
 	for _, p := range packages {
 		if p.path == "test/simulation" {
@@ -93,42 +93,58 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 			others = append(others, p)
 		}
 	}
-	if o.tier == goOnly {
+
+	b := builder{o, wanted}
+	switch o.tier {
+	case goOnly:
 		return []lane{b.allBut(b.plainTest(), b.leftToInterop, o.jobs, others), b.seeds(1, goOnlySeeds, simulation)}, nil
+	case interop:
+		return b.interopLanes(others, simulation), nil
 	}
-	return b.interopLanes(others, simulation), nil
+	return []lane{slices.Concat(b.releaseLane(others), b.releaseSimulationLane(simulation))}, nil
 }
 
-// variants divides the seeds and variants of a simulated scenario between two runs.
-const variants = "BARNABAS_SIMULATION_VARIANTS="
+// drivesBinary reports whether a package tests only the product's processes.
+func drivesBinary(p testPackage) bool {
+	return strings.HasPrefix(p.path, "test/") && !slices.Contains(inProcess, p.path)
+}
 
-// simulationLane runs each variant of each scenario once, and then further seeds.
+// A simulated cluster is mostly sequential: a second thread costs half as much CPU time again.
+const oneThread = "-cpu=1"
+
+// simulationLane gives the race detector the first seeds, which run whole brokers amid faults.
+// It then runs each variant of each scenario once, and further seeds.
 func (b builder) simulationLane(simulation []testPackage) lane {
-	// A simulated cluster is mostly sequential: a second thread costs half as much CPU time again.
-	const oneThread = "-cpu=1"
-	marked := func(p testPackage) []string { return slices.Concat(p.raceOff, p.raceBoth) }
-
+	runsApart := func(p testPackage) []string { return slices.Concat(p.raceOff, randomSeeds(p)) }
 	return slices.Concat(
-		b.allBut(append(b.raceTest(), oneThread), marked, 1, simulation),
-		b.some(append(b.raceTest(variants+"raced"), oneThread), raceBoth, simulation),
-		b.some(append(b.plainTest(variants+"unraced"), oneThread), raceBoth, simulation),
+		b.some(append(b.raceTest(), oneThread), randomSeeds, simulation),
 		b.some(b.plainTest(), raceOff, simulation),
+		b.allBut(append(b.plainTest(), oneThread), runsApart, 1, simulation),
 		b.seeds(goOnlySeeds+1, interopSeeds, simulation),
 	)
 }
 
-// interopLanes run the tests with real programs, and then those under the race detector. Real programs
-// often wait. A second lane uses that time for the simulation and the remaining tests, and a third
-// to compile with the race detector.
+// releaseSimulationLane adds the scenarios that CI leaves out, further seeds, and the race detector on the scenarios.
+func (b builder) releaseSimulationLane(simulation []testPackage) lane {
+	notRacedWhole := func(p testPackage) []string { return slices.Concat(notRaced(p), p.raceBoth, randomSeeds(p)) }
+	return slices.Concat(
+		b.releaseLane(simulation),
+		b.seeds(goOnlySeeds+interopSeeds+1, releaseSeeds, simulation),
+		b.allBut(append(b.raceTest(), oneThread), notRacedWhole, 1, simulation),
+		b.some(append(b.raceTest("BARNABAS_SIMULATION_VARIANTS=raced"), oneThread), raceBoth, simulation),
+	)
+}
+
+// interopLanes run the tests with real programs, which often wait. A second lane uses that time for
+// the simulation, the race detector and the remaining tests.
 func (b builder) interopLanes(packages, simulation []testPackage) []lane {
 	var real, raced, sequential []testPackage
 	for _, p := range packages {
-		drivesBinary := strings.HasPrefix(p.path, "test/") && !slices.Contains(inProcess, p.path)
 		switch {
-		case p.concurrent && !drivesBinary, slices.Contains(inProcess, p.path):
+		case slices.Contains(racedInCI, p.path):
 			raced = append(raced, p)
 		case !p.tagged && len(p.long) == 0: // the other tier has run all of it
-		case drivesBinary:
+		case strings.HasPrefix(p.path, "test/"):
 			real = append(real, p)
 		default:
 			sequential = append(sequential, p)
@@ -141,46 +157,43 @@ func (b builder) interopLanes(packages, simulation []testPackage) []lane {
 	)
 	second := slices.Concat(
 		b.simulationLane(simulation),
-		b.some(b.raceTest(), raceBoth, real),
 		b.some(append(b.plainTest(), "-p=1"), needPlainRun, raced),
 		b.allBut(b.plainTest(), b.ranInFirstTier, 1, sequential),
 	)
-	lanes := []lane{first, second}
-
-	if len(real) > 0 && len(raced) > 0 {
-		args := []string{toolchainGC, "CGO_ENABLED=1", "nice", "-n", "19", "go", "list", b.tier.tags(), "-race", "-test", "-deps", "-export"}
-		lanes = append(lanes, lane{{args: append(args, paths(raced)...), compileOnly: true}})
-	}
-	return lanes
+	return []lane{first, second}
 }
 
 // releaseLane runs all tests with real programs, because only a test knows whether it has further
 // variants. Of the other packages it runs what CI does not: the marked tests, all tests of a package
-// with variants or recordings, and the race detector where only imported code starts goroutines.
+// with variants or recordings, and the race detector.
 func (b builder) releaseLane(packages []testPackage) lane {
-	var real, others, raced []testPackage
+	var real, others, raced, partlyRaced []testPackage
 	for _, p := range packages {
-		if strings.HasPrefix(p.path, "test/") && p.path != "test/simulation" {
-			real = append(real, p)
-			continue
-		}
-
-		if p.hasVariants {
+		isSimulation := p.path == "test/simulation"
+		if p.hasVariants || strings.HasPrefix(p.path, "test/") && !isSimulation {
 			real = append(real, p)
 		} else {
 			others = append(others, p)
 		}
-		if p.importsConcurrent && !p.concurrent {
+
+		switch {
+		case isSimulation || slices.Contains(racedInCI, p.path):
+		case drivesBinary(p):
+			partlyRaced = append(partlyRaced, p)
+		case p.concurrent || p.importsConcurrent:
 			raced = append(raced, p)
 		}
 	}
 
 	const everyVariant = "BARNABAS_EVERY_VARIANT=1"
-	notRaced := func(p testPackage) []string { return slices.Concat(p.raceOff, p.forRelease) }
+	racedToo := func(p testPackage) []string {
+		return slices.DeleteFunc(slices.Clone(p.raceBoth), func(test string) bool { return slices.Contains(p.forRelease, test) })
+	}
 	return slices.Concat(
 		b.all(b.plainTest(everyVariant), b.jobs, real),
 		b.some(b.plainTest(everyVariant), forRelease, others),
 		b.allBut(b.raceTest(), notRaced, b.jobs, raced),
+		b.some(b.raceTest(), racedToo, partlyRaced),
 	)
 }
 
@@ -192,6 +205,10 @@ func raceOff(p testPackage) []string { return p.raceOff }
 func raceBoth(p testPackage) []string { return p.raceBoth }
 
 func forRelease(p testPackage) []string { return p.forRelease }
+
+func notRaced(p testPackage) []string { return slices.Concat(p.raceOff, p.forRelease) }
+
+func randomSeeds(testPackage) []string { return []string{"TestSimulation"} }
 
 // leftToRelease are the tests that the tiers of CI run only if packages or tests were named.
 func (b builder) leftToRelease(p testPackage) []string {
@@ -232,7 +249,7 @@ func (b builder) seeds(first, count int, simulation []testPackage) lane {
 	const firstName, countName = "BARNABAS_SIMULATION_FIRST_SEED", "BARNABAS_SIMULATION_SEEDS"
 	goTest := b.plainTest(firstName+"="+cmp.Or(os.Getenv(firstName), fmt.Sprint(first)),
 		countName+"="+cmp.Or(os.Getenv(countName), fmt.Sprint(count)))
-	return b.some(goTest, func(testPackage) []string { return []string{"TestSimulation"} }, simulation)
+	return b.some(goTest, randomSeeds, simulation)
 }
 
 // toolchainGC saves the compiler and the linker a sixth of their CPU time. The tests do not inherit it.
@@ -267,8 +284,9 @@ func (t tier) tags() string {
 const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216"
 
 // raceTest has cgo, which the race detector needs and the programs that tests build do not.
+// It leaves out the files with the tag "release", which only "make soak" gives to the detector.
 func (b builder) raceTest(env ...string) []string {
-	return append(env, toolchainGC, "CGO_ENABLED=1", "go", "test", b.tier.tags(), "-json", "-vet=off", packageTimeout, "-race",
+	return append(env, toolchainGC, "CGO_ENABLED=1", "go", "test", interop.tags(), "-json", "-vet=off", packageTimeout, "-race",
 		"-exec", timed+b.isolate+" env -u GOGC CGO_ENABLED=0 'GORACE="+raceOptions+"'")
 }
 

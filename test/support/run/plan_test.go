@@ -23,7 +23,7 @@ func runs(lanes []lane, path, test string) (raced, plain int) {
 			return otherwise
 		}
 		switch {
-		case c.compileOnly || !slices.Contains(c.args, "./"+path) || !matches("-run", true) || matches("-skip", false):
+		case !slices.Contains(c.args, "./"+path) || !matches("-run", true) || matches("-skip", false):
 		case slices.Contains(c.args, "-race"):
 			raced++
 		default:
@@ -91,7 +91,7 @@ func TestEveryTestOfTheModuleRunsInATier(t *testing.T) {
 		}
 	}
 
-	for _, path := range slices.Concat(inNoTier, inProcess, longest) {
+	for _, path := range slices.Concat(inNoTier, inProcess, racedInCI, longest) {
 		if _, err := os.Stat(path); err != nil {
 			t.Errorf("plan.go names a package that is gone: %v", err)
 		}
@@ -134,9 +134,17 @@ func TestWhatLeavesCIRunsBeforeARelease(t *testing.T) {
 		{"one that is also raced", testPackage{path: "test/new", tagged: true}, "//tier:release slow\n//race:both counts\n", 0, 0, 0, 1},
 		{"a marked unit test", testPackage{path: "internal/new", concurrent: true}, "//tier:release slow\n", 0, 0, 0, 1},
 		{"a marked scenario", testPackage{path: "test/simulation", concurrent: true}, "//tier:release slow\n", 0, 0, 0, 1},
-		{"unit tests with a recording", testPackage{path: "internal/new", concurrent: true, hasVariants: true}, "", 1, 1, 0, 1},
+		{"unit tests with a recording", testPackage{path: "internal/new", hasVariants: true}, "", 0, 1, 0, 1},
 		{"a package that only imports goroutines", testPackage{path: "internal/new", importsConcurrent: true}, "", 0, 1, 1, 0},
-		{"a package that starts them", testPackage{path: "internal/new", concurrent: true, importsConcurrent: true}, "", 1, 1, 0, 0},
+		{"a package that starts them", testPackage{path: "internal/new", concurrent: true, importsConcurrent: true}, "", 0, 1, 1, 0},
+		{"one that CI races", testPackage{path: "internal/broker", concurrent: true}, "", 1, 1, 0, 0},
+		{"a test that runs the product in its process", testPackage{path: "test/coordination/keeper", tagged: true, concurrent: true,
+			taggedTests: []string{"TestA"}}, "", 0, 1, 1, 1},
+		{"a raced test with real programs", testPackage{path: "test/new", tagged: true, taggedTests: []string{"TestA"}},
+			"//race:both counts\n", 0, 1, 1, 1},
+		{"a scenario", testPackage{path: "test/simulation", concurrent: true}, "", 0, 1, 1, 0},
+		{"one with variants", testPackage{path: "test/simulation", concurrent: true}, "//race:both divides\n", 0, 1, 1, 0},
+		{"one that is not raced", testPackage{path: "test/simulation", concurrent: true}, "//race:off slow\n", 0, 1, 0, 0},
 	} {
 		p := c.p
 		p.tests = []string{"TestA", "TestOther"}
@@ -144,7 +152,12 @@ func TestWhatLeavesCIRunsBeforeARelease(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		ci := planBothTiers(t, "", func(tier) []testPackage { return []testPackage{p} })
+		ci := planBothTiers(t, "", func(tier tier) []testPackage {
+			if tier == goOnly && len(p.taggedTests) > 0 {
+				return nil
+			}
+			return []testPackage{p}
+		})
 		if raced, plain := runs(ci, p.path, "TestA"); raced != c.racedInCI || plain != c.plainInCI {
 			t.Errorf("%s: CI has %d raced and %d plain runs, want %d and %d", c.name, raced, plain, c.racedInCI, c.plainInCI)
 		}
@@ -159,12 +172,12 @@ func TestWhatLeavesCIRunsBeforeARelease(t *testing.T) {
 	}
 }
 
-func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
+func TestCIRacesTheListedPackagesAndRunsEveryOtherTestOnce(t *testing.T) {
 	packages := func(tier tier) []testPackage {
 		untagged := []testPackage{
-			{path: "internal/new", tests: []string{"TestA", "TestFaultAtEachStep", "TestSameName"}, concurrent: true,
+			{path: "internal/broker", tests: []string{"TestA", "TestFaultAtEachStep", "TestSameName"}, concurrent: true,
 				raceOff: []string{"TestFaultAtEachStep", "TestSameName"}},
-			{path: "internal/other", tests: []string{"TestSameName"}, concurrent: true},
+			{path: "internal/server", tests: []string{"TestSameName"}, concurrent: true},
 			{path: "internal/codec", tests: []string{"TestB"}},
 			{path: "test/simulation", tests: []string{"TestSimulation", "TestOneFault", "TestExtraFaults", "TestVariants"}, concurrent: true,
 				raceOff: []string{"TestExtraFaults"}, raceBoth: []string{"TestVariants"}},
@@ -184,21 +197,21 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 		run, path, test string
 		raced, plain    int
 	}{
-		{"", "internal/new", "TestA", 1, 1},
-		{"", "internal/new", "TestFaultAtEachStep", 0, 1},
+		{"", "internal/broker", "TestA", 1, 1},
+		{"", "internal/broker", "TestFaultAtEachStep", 0, 1},
 		{"", "internal/codec", "TestB", 0, 1},
-		{"", "internal/other", "TestSameName", 1, 1},
+		{"", "internal/server", "TestSameName", 1, 1},
 		{"", "test/mixed", "TestUntagged", 0, 1},
 		{"Untagged", "test/mixed", "TestUntagged", 0, 2},
-		{"", "test/new", "TestAllocations", 1, 1},
+		{"", "test/new", "TestAllocations", 0, 1},
 		{"", "test/new", "TestC", 0, 1},
 		{"", inProcess[0], "TestC", 1, 0},
 		{"", inProcess[0], "TestAllocations", 1, 1},
 		{"", inProcess[0], "TestKillAtEachStep", 0, 1},
 		{"", "test/simulation", "TestSimulation", 1, 2},
-		{"", "test/simulation", "TestOneFault", 1, 0},
+		{"", "test/simulation", "TestOneFault", 0, 1},
 		{"", "test/simulation", "TestExtraFaults", 0, 1},
-		{"", "test/simulation", "TestVariants", 1, 1},
+		{"", "test/simulation", "TestVariants", 0, 1},
 		{"Kill", inProcess[0], "TestKillAtEachStep", 0, 1},
 		{"Kill", inProcess[0], "TestAllocations", 0, 0},
 	} {
@@ -225,8 +238,9 @@ func TestALongTestChangesItsTierAndKeepsItsRuns(t *testing.T) {
 		concurrent      bool
 		raced           int
 	}{
-		{"internal/new", "", true, 1},
-		{"internal/new", "//race:off slow\n", true, 0},
+		{"internal/broker", "", true, 1},
+		{"internal/new", "", true, 0},
+		{"internal/broker", "//race:off slow\n", true, 0},
 		{"internal/codec", "", false, 0},
 		{"test/new", "", true, 0},
 	} {
