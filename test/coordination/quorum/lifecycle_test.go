@@ -134,7 +134,7 @@ func TestBackupOfOneVoterRestoresTheClusterWithLaterChangesRepeated(t *testing.T
 
 func TestReleasedNodeGrowsToThree(t *testing.T) {
 	t.Parallel()
-	_, released := real.ReleaseAt(t, real.Release0_2)
+	_, released := real.ReleaseAt(t, real.EarlierRelease(real.Release0_2))
 	nodes := real.NewQuorum(t, 3)
 	old := nodes[0]
 	keeperDir := "keeper.dir=" + filepath.Join(t.TempDir(), "keeper")

@@ -103,10 +103,9 @@ func TestBankIsExactAfterOneLeaderLostTheStore(t *testing.T) {
 }
 
 // This shows that the test above can fail.
+//
+//tier:release needs release 0.4.0
 func TestBankIsNotExactAfterARestoreWithoutCuts(t *testing.T) {
-	if !load.EveryVariant() {
-		return
-	}
 	release := fixture.OfRelease(real.Release0_4)
 	d := startDisaster(t, nil, release)
 	d.stallOneLeader()

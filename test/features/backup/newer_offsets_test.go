@@ -17,7 +17,7 @@ func TestNewerOffsetsOfAnEarlierReleaseAdvanceAGroupOnlyInItsOwnCluster(t *testi
 	t.Parallel()
 	root := t.TempDir()
 	store := []string{secret, "backup.storage.root=" + root}
-	own := fixture.Start(t, 1, fixture.OfRelease(real.Release0_10), fixture.With(small(store...)...))
+	own := fixture.Start(t, 1, fixture.OfRelease(real.EarlierRelease(real.Release0_10)), fixture.With(small(store...)...))
 	own.CreateTopic("in", 1)
 	own.CreateTopic("out", 1)
 	own.Produce("out", "a=result")

@@ -61,7 +61,7 @@ func TestLostTopicIsReportedAndRestoredAndNoIDIsReused(t *testing.T) {
 
 func TestUpgradeGuardsTheTopicAndARestoreEndsItsLoss(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1, fixture.WithRegistry(), backedUp(t.TempDir()), fixture.OfRelease(real.Release0_4))
+	c := fixture.Start(t, 1, fixture.WithRegistry(), backedUp(t.TempDir()), fixture.OfRelease(real.EarlierRelease(real.Release0_4)))
 	a := registryOf(t, c)
 	a.run(`POST /subjects/s/versions {"schema":<a>} => {"id":1}`)
 	restart(c, a)

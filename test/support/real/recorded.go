@@ -16,6 +16,11 @@ type recording struct {
 	Responses []string
 }
 
+// everyVariant is load.EveryVariant, which this package cannot import.
+func everyVariant() bool {
+	return os.Getenv("BARNABAS_EVERY_VARIANT") != "" || os.Getenv("BARNABAS_SOAK") != ""
+}
+
 // Recorded returns Kafka's responses from testdata/recorded/NAME.json, which spares a
 // JVM. ask gets them from Kafka, and must mask what differs from run to run. requests
 // describes all that they depend on: if it has changed, Recorded calls ask instead.
@@ -44,7 +49,7 @@ func Recorded(t testing.TB, name string, requests []string, ask func() []string)
 		t.Fatalf("%v; BARNABAS_RECORD=1 writes it", err)
 	}
 
-	verify := os.Getenv("BARNABAS_EVERY_VARIANT") != "" || os.Getenv("BARNABAS_SOAK") != ""
+	verify := everyVariant()
 	current := r.Requests == digest
 	if current && !verify {
 		return r.Responses

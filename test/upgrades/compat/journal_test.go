@@ -13,15 +13,18 @@ import (
 
 	"barnabas/internal/storage/manifest"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
 // Format version 5 added the manifest's journal, in which the cleaner lists its swaps. With one replica,
 // a manifest that was read without it would make each compacted segment damage for good.
 func TestAReleasedJournalAppliesAfterAKillDuringCompaction(t *testing.T) {
-	_, first := real.ReleaseAt(t, real.Release0_5)
 	_, last := real.ReleaseAt(t, real.PreviousRelease)
-	t.Run("from the first", func(t *testing.T) { killDuringCompaction(t, first, "") })
+	if load.EveryVariant() {
+		_, first := real.ReleaseAt(t, real.Release0_5)
+		t.Run("from the first", func(t *testing.T) { killDuringCompaction(t, first, "") })
+	}
 	t.Run("from the previous", func(t *testing.T) { killDuringCompaction(t, last, "") })
 	t.Run("rollback", func(t *testing.T) { killDuringCompaction(t, "", last) })
 }
