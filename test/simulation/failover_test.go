@@ -16,6 +16,7 @@ import (
 // TestFailoverTimes checks the failure detector's bounds in virtual time, with its
 // default setting. Session expiry is too late for them.
 //
+//tier:release measures one scenario with each fault
 //race:off repeats one scenario with each fault
 func TestFailoverTimes(t *testing.T) {
 	isolate := func(m *machine, d time.Duration) {

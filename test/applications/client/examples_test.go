@@ -34,6 +34,7 @@ func buildExamples(t *testing.T, names ...string) string {
 	return dir
 }
 
+//tier:release links each example
 func TestTheGoExamples(t *testing.T) {
 	t.Parallel()
 	dir := buildExamples(t, "sync-producer", "async-producer", "http-producer", "zookeeper-group", "secure-worker")

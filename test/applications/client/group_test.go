@@ -219,6 +219,7 @@ func numbers(t *testing.T, c *fixture.Cluster, topic string, from, to int) {
 	}
 }
 
+//tier:release starts JVMs
 func TestAGroupMixesOurConsumersWithThoseOfKafka(t *testing.T) {
 	clusters(t, func(t *testing.T, c *fixture.Cluster) {
 		createTopic(t, c.Bootstrap, "mixed", 8, nil)

@@ -141,6 +141,8 @@ func TestTheLastCommitIsTriedAgain(t *testing.T) {
 }
 
 // When ZooKeeper forgets the session, the consumer joins again and goes on.
+//
+//tier:release starts JVMs
 func TestAConsumerWhoseSessionEndsJoinsAgain(t *testing.T) {
 	zk := real.StartZooKeeper(t)
 	c := fixture.NewOn(t, fixture.ZooKeeperAt(zk.Addr), 0)

@@ -129,6 +129,7 @@ func (p *produceRequests) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, 
 	}
 }
 
+//tier:release starts JVMs
 func TestSynchronousSendFailsAfterThreeRetriesAndGivesTheRecordsBack(t *testing.T) {
 	zk := real.ZooKeeper(t)
 	broker := real.Kafka(t, "2.8.2", 1, zk)

@@ -266,6 +266,8 @@ func bytesOfCommits(t *testing.T, addr string) {
 
 // TestKafkasFormattersReadCommits has Kafka's own formatters print what is in
 // the topic.
+//
+//tier:release starts JVMs
 func TestKafkasFormattersReadCommits(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, "offsets.topic.num.partitions=1")

@@ -120,6 +120,8 @@ func dumped(t *testing.T, dir string, kinds ...string) {
 
 // TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas: its records would harm
 // Apache Kafka's coordinators.
+//
+//tier:release starts JVMs
 func TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas(t *testing.T) {
 	t.Parallel()
 	join := func(addr string) int16 {

@@ -63,6 +63,7 @@ func TestAConsumerThatAssignsItsPartitionsResumesFromItsCommit(t *testing.T) {
 	})
 }
 
+//tier:release starts several Python clients
 func TestStaticMembersThatReturnToTheClassicProtocolAreCopartitioned(t *testing.T) {
 	t.Parallel()
 	onOneNodeAndTwoOfThree(t, func(t *testing.T, u fixture.User) {

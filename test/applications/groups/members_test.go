@@ -85,7 +85,6 @@ func TestMembersShareARecordStream(t *testing.T) {
 	kinds := map[string]startMember{
 		"kcat": kcat, "kafka-python": python("kafka-python"), "confluent-kafka": python("confluent-kafka"), "franz-go": goMember("franz-go"), "sarama": goMember("sarama"),
 		"segmentio": goMember("segmentio"), "aiokafka": python("aiokafka"), "kafkajs": kafkaJS,
-		"java-2.8.2-RoundRobin":        assigns("2.8.2", "RoundRobin"),
 		"java-3.9.1-CooperativeSticky": assigns("3.9.1", "CooperativeSticky"), "java-4.1.0-Range": assigns("4.1.0", "Range"),
 	}
 	if load.EveryVariant() {

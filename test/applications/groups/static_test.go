@@ -19,6 +19,8 @@ import (
 // TestAStaticMemberComesBackToItsPartitions restarts one of two static members:
 // it has what it had, and the other one hears of no rebalance. A second process
 // with its instance id takes its place.
+//
+//tier:release starts JVMs
 func TestAStaticMemberComesBackToItsPartitions(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, "group.initial.rebalance.delay.ms=100")

@@ -174,6 +174,7 @@ func killAtRandom(t *testing.T, rng *rand.Rand, s stage, start func(stage, ...st
 	}
 }
 
+//tier:release repeats the pipeline without its faults
 func TestOneCommandRunsTheWholeExample(t *testing.T) {
 	t.Parallel()
 	real.Psql(t) // the server comes with it
@@ -197,6 +198,7 @@ func TestOneCommandRunsTheWholeExample(t *testing.T) {
 	}
 }
 
+//tier:release analyzes the types of large libraries
 func TestThePythonPassesRuffAndMypy(t *testing.T) {
 	t.Parallel()
 	const settings, allExamples = example + "pyproject.toml", example + ".."

@@ -40,6 +40,8 @@ func exampleWorker(t *testing.T, name, addr string, edits ...string) func() *exe
 }
 
 // One batch has a long job, short ones and one that fails. The first worker is killed during the long job.
+//
+//tier:release builds examples, and waits for their long jobs
 func TestTheWorkersOfTheManualRunEachJobOnce(t *testing.T) {
 	t.Parallel()
 	long := 17 * time.Second
@@ -90,6 +92,8 @@ func TestTheWorkersOfTheManualRunEachJobOnce(t *testing.T) {
 }
 
 // franz-go fetches ahead only after a race. The added option makes it do so every time.
+//
+//tier:release builds examples, and waits for their long jobs
 func TestTheGoWorkerKeepsTheLockOfAJobThatWasFetchedAhead(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With("offsets.topic.num.partitions=2"))

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release starts JVMs
 func TestStreamsUseEveryKindOfInternalTopicInATeamBesideAFailingBackup(t *testing.T) {
 	t.Parallel()
 	runEveryTopic(t, 1, real.Streams(t))

@@ -31,6 +31,8 @@ func transactionVersion(t *testing.T, addr string) int16 {
 
 // On an external ZooKeeper, transactions v2 wait for the operator and for the last
 // Kafka broker. Java and franz-go then use them across brokers.
+//
+//tier:release starts JVMs
 func TestTransactionsV2AreAnOptIn(t *testing.T) {
 	zk := real.ZooKeeper(t)
 	properties := []string{"zookeeper.connect=" + zk,

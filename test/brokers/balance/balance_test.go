@@ -200,6 +200,8 @@ func TestAnInternalTopicGetsAnotherReplica(t *testing.T) {
 }
 
 // The commands drive the moves themselves. make test-release has only Kafka brokers.
+//
+//tier:release starts JVMs
 func TestCommandsUnderAKafkaController(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)

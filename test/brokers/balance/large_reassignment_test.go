@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release fills a znode
 func TestAReassignmentThatOutgrowsItsZnodeIsRejected(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//tier:release fills a znode
 func TestWhatNoZnodeCanHoldIsRejectedWithItsCause(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")

@@ -93,6 +93,8 @@ func TestADeadBrokerStopsADeletionOnlyWhileKafkaIsThere(t *testing.T) {
 }
 
 // Protocol 3.4 and later use the version of StopReplica that kmsg misreads.
+//
+//tier:release starts JVMs
 func TestABrokerDeletesItsReplicaForAKafkaControllerOfTheLatestProtocol(t *testing.T) {
 	server := real.ZooKeeper(t)
 	ibp := "inter.broker.protocol.version=3.9"

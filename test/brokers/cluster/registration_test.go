@@ -373,6 +373,8 @@ func writeMeta(t *testing.T, dir, text string) {
 
 // TestZooKeeperAbsentAtStartAndGoneLater: the broker waits and says so, serves
 // while ZooKeeper is away, and is whole again when it is back.
+//
+//tier:release starts JVMs
 func TestZooKeeperAbsentAtStartAndGoneLater(t *testing.T) {
 	zk := real.StartZooKeeper(t)
 	zk.Kill()
@@ -409,6 +411,8 @@ func TestZooKeeperAbsentAtStartAndGoneLater(t *testing.T) {
 
 // TestBrokersStopWithoutZooKeeper: nobody can take their leaderships over, and
 // they do not wait for it as long as controlled.shutdown.max.retries would.
+//
+//tier:release starts JVMs
 func TestBrokersStopWithoutZooKeeper(t *testing.T) {
 	zk := real.StartZooKeeper(t)
 	brokers := []*real.BarnabasBroker{real.Barnabas(t, 1, "zookeeper.connect="+zk.Addr), real.Barnabas(t, 2, "zookeeper.connect="+zk.Addr)}

@@ -29,6 +29,7 @@ import (
 
 const mixLimitMiB = 256
 
+//tier:release moves many megabytes
 func TestMixedLoadWithinTheLimits(t *testing.T) { runMix(t, 6*time.Second, 1) }
 
 // mix is the load on a broker with 256 MiB and 1,024 descriptors.

@@ -194,6 +194,7 @@ func TestBrokerOutlivesItsOutputAndShutsDownOnHangup(t *testing.T) {
 	check(t, cmd.Wait())
 }
 
+//tier:release moves many megabytes
 func TestSlowOldConsumersStayWithinTheMemoryLimit(t *testing.T) {
 	const partitions, consumers = 16, 12
 	b := startUnder(t, "export GOMEMLIMIT=128MiB")

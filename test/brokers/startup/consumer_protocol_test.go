@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release starts JVMs
 func TestConsumerProtocolIsOnByDefaultAndItsOffsetsMoveToAnEnsemble(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -194,6 +194,7 @@ func TestProviderSecretAuthenticatesAndItsPlaceholderDoesNot(t *testing.T) {
 	}
 }
 
+//tier:release starts JVMs
 func TestEmptyHostAdvertisesTheNameThatJavaFinds(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

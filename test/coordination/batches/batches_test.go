@@ -21,6 +21,7 @@ func TestMain(m *testing.M) { real.Main(m) }
 
 const partitionsPerTopic = 20
 
+//tier:release counts the requests for many partitions
 func TestRequestsForEachPartitionOfASingleNode(t *testing.T) {
 	c := fixture.Single(t)
 	checkRequests(t, c)

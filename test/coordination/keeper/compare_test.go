@@ -333,6 +333,7 @@ func TestARandomScriptGivesEqualRepliesOnApacheZooKeeper(t *testing.T) {
 	playScript(t, &generator{Rand: rand.New(rand.NewPCG(testseed.New(t), 1))}, steps(t, 4000))
 }
 
+//tier:release starts JVMs
 func TestHardQuotasGiveEqualRepliesOnApacheZooKeeper(t *testing.T) {
 	playScript(t, &generator{Rand: rand.New(rand.NewPCG(testseed.New(t), 2)), quotas: true}, steps(t, 4000)/2)
 }

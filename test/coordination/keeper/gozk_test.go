@@ -50,6 +50,8 @@ func goClient(t *testing.T, addr string) (*zk.Conn, <-chan zk.Event) {
 
 // Burrow's ways: offsets of consumers of 0.8 with their Mtime as time and Mzxid
 // as order, watches on data and children, and a lock that one instance holds.
+//
+//tier:release starts JVMs
 func TestBurrowsWaysWork(t *testing.T) {
 	onBoth(t, func(t *testing.T, addr string) {
 		c, _ := goClient(t, addr)

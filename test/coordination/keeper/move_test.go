@@ -129,6 +129,8 @@ func startOurs(t *testing.T, dir string) (addr string, p *real.Process) {
 
 // There and back: the same nodes, Stats and ACLs on each server, written on by
 // each in turn.
+//
+//tier:release starts JVMs, and CI has the takeover of an ensemble
 func TestATreeMovesToApacheZooKeeperAndBack(t *testing.T) {
 	g := &generator{Rand: rand.New(rand.NewPCG(testseed.New(t), 5))}
 	first, apache, second := filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "apache"), filepath.Join(t.TempDir(), "second")

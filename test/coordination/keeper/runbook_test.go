@@ -178,6 +178,8 @@ func readKept(t *testing.T, a *load.Admin, zk *keepertest.Client) kept {
 // The runbooks of docs/zookeeper/embedded.md: from one broker on the embedded
 // ZooKeeper to three on an ensemble of Apache ZooKeeper, and back, while a
 // producer, transactions and a consumer group go on.
+//
+//tier:release starts JVMs, and CI has the takeover of an ensemble
 func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {
 	home := t.TempDir()
 	embedded := filepath.Join(home, "keeper")

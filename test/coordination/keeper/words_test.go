@@ -48,6 +48,7 @@ func shape(word, resp string) string {
 	return resp
 }
 
+//tier:release starts JVMs
 func TestFourLetterWordsHaveZooKeepersShape(t *testing.T) {
 	words := []string{"ruok", "srvr", "stat", "mntr", "conf", "cons", "dump", "envi", "isro", "wchs", "wchc", "wchp", "dirs", "gtmk", "stmk\x00\x00\x00\x00\x00\x00\x00\x01", "crst", "srst", "xxxx"}
 	var responses [][]string
@@ -99,6 +100,8 @@ func TestFourLetterWordsHaveZooKeepersShape(t *testing.T) {
 }
 
 // A sequence counter at its end, on a tree that both servers load.
+//
+//tier:release starts JVMs
 func TestASequenceCounterAtItsEnd(t *testing.T) {
 	dir, apache := filepath.Join(t.TempDir(), "k"), filepath.Join(t.TempDir(), "a")
 	addr, p := startOurs(t, dir)

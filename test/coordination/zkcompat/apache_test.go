@@ -81,6 +81,7 @@ func TestKerberosAndCertificateIdentities(t *testing.T) {
 	wantOwner(t, anonymous, "/krb/brokers/topics/t", "sasl:kafka")
 }
 
+//tier:release starts JVMs
 func TestClusterOnZooKeeper34(t *testing.T) {
 	t.Setenv("JAVA_TOOL_OPTIONS", jaas(t, serverSection, clientSection)+" -Djute.maxbuffer=0x800000")
 	server := real.StartZooKeeper34(t, saslProvider)

@@ -100,6 +100,7 @@ func responses(t *testing.T, addr string) (trace []string) {
 	return trace
 }
 
+//tier:release starts JVMs
 func TestEdgeCasesEqualApacheZooKeepers(t *testing.T) {
 	for name, jvm := range map[string]string{"without SASL": "", "SASL required": jaas(t, serverSection) + " -Dzookeeper.sessionRequireClientSASLAuth=true"} {
 		t.Run(name, func(t *testing.T) {

@@ -81,9 +81,9 @@ func common(ibp string) []string {
 // starts each case with either broker as the controller.
 func TestMixedClusterLosesNothing(t *testing.T) {
 	t.Parallel()
-	cases := []struct{ version, ibp string }{{"3.9.1", "3.9"}, {"2.8.2", "2.8"}}
+	cases := []struct{ version, ibp string }{{"3.9.1", "3.9"}}
 	if load.EveryVariant() {
-		cases = append(cases, []struct{ version, ibp string }{{"3.9.1", "2.8"}, {"2.8.2", "2.7-IV0"}, {"2.8.2", "2.4"}}...)
+		cases = append(cases, []struct{ version, ibp string }{{"2.8.2", "2.8"}, {"3.9.1", "2.8"}, {"2.8.2", "2.7-IV0"}, {"2.8.2", "2.4"}}...)
 	}
 	for i, c := range cases {
 		for j, controller := range []string{"kafka", "barnabas"} {

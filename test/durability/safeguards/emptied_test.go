@@ -56,6 +56,7 @@ func TestAnEmptiedReplicaCopiesTheRecordsThatReuseItsOffsets(t *testing.T) {
 // Release 0.9.0 saved no epoch for an emptied log.
 //
 //problem:causes leader-lacks-older-records needs a log that an earlier release has emptied
+//tier:release needs release 0.9.0, and the next test reaches the same safeguard
 func TestAnEmptiedReplicaWithoutAnEpochMakesNoOtherDelete(t *testing.T) {
 	t.Parallel()
 	c, written := reuseExpiredOffsets(t, fixture.OfRelease(real.Release0_9))

@@ -14,6 +14,8 @@ import (
 
 // dump-log prints what kafka-dump-log prints, for every file of every directory
 // that Apache Kafka wrote for the unit tests.
+//
+//tier:release compares with Kafka, and causes no fault
 func TestDumpLogPrintsWhatKafkasToolPrints(t *testing.T) {
 	var files []string
 	for _, kind := range []string{"log", "index", "timeindex", "txnindex", "snapshot"} {

@@ -126,6 +126,7 @@ func TestThePrintedRemedyFreesADiskThatLargeSegmentsHaveFilled(t *testing.T) {
 	}
 }
 
+//tier:release writes many megabytes
 func TestWritesGoOnWhereTheBrokerRollsByRetention(t *testing.T) {
 	t.Parallel()
 	c := onSmallDisk(t, rollByRetention, "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=0")

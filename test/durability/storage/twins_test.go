@@ -50,6 +50,8 @@ var twinTopics = []string{"unordered", "stamped", "timeless", "deleted"}
 // end, stay open or are mixed up: both brokers take and reject the same, tell the same
 // of offsets, times, epochs and producers, and show the same committed records; also
 // after restarts, and on the directory of the other.
+//
+//tier:release compares with Kafka, and causes no fault
 func TestBothBrokersKnowTheSameOfALog(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -14,6 +14,8 @@ import (
 )
 
 // Each partition has one chunk, so nothing is read ahead.
+//
+//tier:release counts the readers of a large restore
 func TestEachOfFourBrokersRestoresWithFourReaders(t *testing.T) {
 	t.Parallel()
 	const partitions, readers = 32, 4 * 4

@@ -249,6 +249,7 @@ func TestRecordsPassBetweenTheCommandsAndPython(t *testing.T) {
 	fixture.Contains(t, out, `{"cents":21,"unit":"CHF"}`)
 }
 
+//tier:release needs release 0.7.0
 func TestFilesAndRecordsOfAnEarlierReleaseAreStillFound(t *testing.T) {
 	t.Parallel()
 	a, broker, upgrade := startOldRegistry(t)

@@ -231,6 +231,7 @@ func TestACheckFailsUntilItsCommandsHaveRemovedWhatFormerMembersKeep(t *testing.
 	fixture.Lacks(t, c.Succeeds("acls --list", "User:stays"), "User:left", "User:removed")
 }
 
+//tier:release needs release 0.12.0
 func TestABrokerThatWouldIgnoreATeamGetsNone(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_12))

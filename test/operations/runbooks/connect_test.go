@@ -25,6 +25,8 @@ import (
 const connectPage = "docs/operate/daily/connect.md"
 
 // The workers log in with the files of "users create". Their JVMs are costly, so all steps share them.
+//
+//tier:release starts JVMs, and test/applications/connect replays their recordings
 func TestConnectorsOfRealWorkers(t *testing.T) {
 	t.Parallel()
 	releases := connect.Releases[:1]

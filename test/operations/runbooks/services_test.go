@@ -52,6 +52,7 @@ func TestThePageOnOAuth(t *testing.T) {
 	r.followOpening("docs/operate/security/oauth.md")
 }
 
+//tier:release runs pages whose commands have tests of their own
 func TestThePageOnObjectStores(t *testing.T) {
 	r := newReader(t, 1)
 	store := map[string]string{}
@@ -73,6 +74,7 @@ func TestThePageOnObjectStores(t *testing.T) {
 	r.followOpening("docs/operate/copies/stores.md")
 }
 
+//tier:release runs pages whose commands have tests of their own
 func TestThePageOnMirroring(t *testing.T) {
 	r := newReader(t, 1)
 	destination := fixture.Init(t, 1)
@@ -84,6 +86,8 @@ func TestThePageOnMirroring(t *testing.T) {
 }
 
 // A restart with this tree's binary stands for the package and systemd.
+//
+//tier:release repeats the rolling upgrade of test/upgrades/compat
 func TestThePageOnUpgrading(t *testing.T) {
 	r := newReader(t, 3, fixture.OfRelease(real.PreviousRelease))
 	r.actions["upgrade 1"] = func() {

@@ -56,6 +56,8 @@ func TestTheClusterPage(t *testing.T) {
 
 // Ports on loopback stand for the three machines, and "barnabas start" for the systemd unit, whose
 // command test/packaging/install runs.
+//
+//tier:release runs a page whose commands have tests of their own
 func TestTheClusterPageWithoutInit(t *testing.T) {
 	g, find := clusterPage(t)
 	var addresses []string

@@ -300,6 +300,8 @@ func (g *guide) compare(want, got string) {
 func TestTheTutorial(t *testing.T) { newGuide(t, "docs/start/tutorial.md").follow() }
 
 // These pages assume the broker of "make run", and the schema that one of them shows.
+//
+//tier:release runs a page whose commands have tests of their own
 func TestTheDevelopPages(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/develop/schemas.md")
 	if err != nil {
@@ -339,6 +341,7 @@ func TestThePageOnDamage(t *testing.T) {
 	g.follow()
 }
 
+//tier:release runs a page whose commands have tests of their own
 func TestThePageOnDailyWork(t *testing.T) {
 	g := newGuide(t, "docs/operate/daily/README.md")
 	g.env = append(g.env, "XDG_CONFIG_HOME="+t.TempDir(), cli.ServerVariable+"=")
@@ -348,4 +351,5 @@ func TestThePageOnDailyWork(t *testing.T) {
 
 func TestTheReadme(t *testing.T) { newGuide(t, "README.md").follow() }
 
+//tier:release runs a page whose commands have tests of their own
 func TestTheMigrationPage(t *testing.T) { newGuide(t, "docs/operate/migration/rolling.md").follow() }

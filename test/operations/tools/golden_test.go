@@ -487,14 +487,12 @@ func TestCommandsMatchKafkasScripts(t *testing.T) {
 		name  string
 		start func(t *testing.T, file string) place
 	}{{"kafka", kafkaPlace}, {"barnabas", barnabasPlace}} {
+		// The sessions are recordings of Kafka's scripts. That they still hold for Kafka is checked before a release.
+		if cluster.name == "kafka" && !load.EveryVariant() {
+			continue
+		}
 		t.Run(cluster.name, func(t *testing.T) {
 			for _, file := range sessions(t) {
-				// These start Kafka brokers of their own. CI runs them on Barnabas, and the others on both.
-				needsMoreJVMs := brokersOf(file) > 1 || releaseOf(file) != "3.9.1"
-				if cluster.name == "kafka" && needsMoreJVMs && !load.EveryVariant() {
-					continue
-				}
-
 				t.Run(strings.TrimSuffix(filepath.Base(file), ".golden"), func(t *testing.T) {
 					p := cluster.start(t, file)
 					p.dir = t.TempDir()

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release needs release 0.12.0
 func TestTheRemedyForAddedPartitionsYieldsTheRecordsThatAGroupSkipped(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_12))

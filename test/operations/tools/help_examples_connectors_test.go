@@ -11,6 +11,7 @@ import (
 
 var connectorCommands = examplesTested("connectors")
 
+//tier:release runs examples of commands that have tests of their own
 func TestExamplesOfConnectors(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

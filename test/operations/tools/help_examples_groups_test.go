@@ -16,6 +16,7 @@ var groupAndRecordCommands = examplesTested(
 	"groups", "consumer-groups", "share-groups", "streams-groups", "consumer-offset-checker",
 )
 
+//tier:release runs examples of commands that have tests of their own
 func TestExamplesOfRecordsAndGroups(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1)

@@ -60,6 +60,7 @@ func (s *exampleShell) provideCopy(name, source string) {
 	s.provide(name, string(data))
 }
 
+//tier:release runs examples of commands that have tests of their own
 func TestExamplesOfOperatingACluster(t *testing.T) {
 	t.Parallel()
 	// Node 4 is no voter, so that it is safe to turn off once it is drained.
@@ -200,6 +201,7 @@ func runExamplesOfTheQuorum(s *exampleShell, c *fixture.Cluster) {
 	s.succeeds(recovery[1], "Node 1 is now the sole voter")
 }
 
+//tier:release runs examples of commands that have tests of their own
 func TestExamplesOfBackupsAndMirrors(t *testing.T) {
 	t.Parallel()
 	store := []string{"backup.storage.root=" + t.TempDir(), "backup.encryption.secret=a secret of the tests"}
@@ -240,6 +242,7 @@ func TestExamplesOfBackupsAndMirrors(t *testing.T) {
 	fixture.Lacks(t, s.succeeds("barnabas mirror ls"), "payments")
 }
 
+//tier:release runs examples of commands that have tests of their own
 func TestExamplesOfInstallingAndStarting(t *testing.T) {
 	t.Parallel()
 	node := real.NewQuorum(t, 1)[0]

@@ -10,6 +10,7 @@ import (
 
 var teamCommands = examplesTested("teams")
 
+//tier:release runs examples of commands that have tests of their own
 func TestExamplesOfTeams(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

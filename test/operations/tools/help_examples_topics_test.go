@@ -19,6 +19,7 @@ var topicAndAccessCommands = examplesTested(
 	"topics", "get-offsets", "delete-records", "configs", "acls", "users", "delegation-tokens", "schemas", "apply", "export", "profile",
 )
 
+//tier:release runs examples of commands that have tests of their own
 func TestExamplesOfTopicsAndAccess(t *testing.T) {
 	t.Parallel()
 	login, registry := "127.0.0.1:"+real.FreePort(t), "127.0.0.1:"+real.FreePort(t)

@@ -19,6 +19,7 @@ var tourProperties = []string{
 	"offsets.topic.num.partitions=1", "auto.leader.rebalance.enable=false", real.PatientPeers,
 }
 
+//tier:release runs a page whose commands have tests of their own
 func TestHowItWorks(t *testing.T) {
 	g := newGuide(t, "docs/zookeeper/README.md")
 	overrides := " --override " + strings.Join(tourProperties, " --override ")

@@ -119,6 +119,8 @@ func TestAnAdditionalPlanKeepsTheThrottledReplicasOfAnother(t *testing.T) {
 // another where it is to be on a new broker, which the controller tells of it
 // only later. It is in progress, and its throttle stays, until the copy within the
 // broker is done.
+//
+//tier:release starts JVMs
 func TestAPlanMovesReplicasToItsLogDirectories(t *testing.T) {
 	broker := func(id int, more ...string) (*real.BarnabasBroker, []string) {
 		dir := t.TempDir()

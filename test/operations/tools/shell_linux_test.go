@@ -61,6 +61,8 @@ func TestTheShellSaysThatASessionIsOver(t *testing.T) {
 }
 
 // Watches that stay and identities are there again after a lost connection.
+//
+//tier:release starts JVMs
 func TestTheShellKeepsItsSessionOverALostConnection(t *testing.T) {
 	zk := real.StartZooKeeper(t)
 	for _, node := range []string{"/kept", "/once"} {

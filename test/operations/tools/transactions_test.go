@@ -58,6 +58,8 @@ func masked(out, errOut string, status int) string {
 // TestTransactionsCommand asks the same of Kafka's script and of ours, on both
 // brokers: of a transaction that was committed, one that is open, and one that
 // no coordinator knows of, which either of them ends.
+//
+//tier:release starts JVMs
 func TestTransactionsCommand(t *testing.T) {
 	loose := "transaction.partition.verification.enable=false"
 	for name, start := range map[string]func(t *testing.T) string{

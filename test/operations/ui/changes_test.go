@@ -45,6 +45,7 @@ func withLogins(sasl string, more ...string) []string {
 		"share.coordinator.state.topic.num.partitions=1", "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://" + sasl}, more...)
 }
 
+//tier:release is long, and the test of roles makes the same changes
 func TestEveryChangeDoesWhatItShowedAndSaysWhatHappened(t *testing.T) {
 	t.Parallel()
 	zookeeper, backup := real.StartKeeper(t).Addr, t.TempDir()

@@ -9,6 +9,7 @@ import (
 	"barnabas/test/support/fixture"
 )
 
+//tier:release starts a browser for a few pages
 func TestConnectorsPages(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

@@ -61,6 +61,7 @@ func fillHistory(t *testing.T, operator, outsider fixture.User) {
 	operator.Await("events", "Highest writes: shop.orders", "Highest lags: shop.billing", "back by 2 records")
 }
 
+//tier:release starts a browser for a few pages
 func TestPagesSayThatTheHistoryIsOff(t *testing.T) {
 	t.Parallel()
 	browseWithoutHistory(t, fixture.Single(t, "history.enable=false"), "history.enable is false")

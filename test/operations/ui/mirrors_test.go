@@ -9,6 +9,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release starts a browser for a few pages
 func TestMirrorsPage(t *testing.T) {
 	t.Parallel()
 	source, addr := real.Barnabas(t, 1).Addr, real.Barnabas(t, 1).Addr

@@ -15,6 +15,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release starts a browser for a few pages
 func TestTheConsoleAndTheUIFindTheClustersRegistry(t *testing.T) {
 	t.Parallel()
 	addr := real.Barnabas(t, 1, brokerProperties(1, "schema.registry.listen=127.0.0.1:0")...).Addr

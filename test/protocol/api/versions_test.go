@@ -98,6 +98,8 @@ func advertised(t *testing.T, addr string, version int16) map[int16][2]int16 {
 // The tagged field by which Barnabas brokers know one another goes to those
 // only, and harms nobody else. Brokers of 2.8.2 and 3.9.1 meet Barnabas in
 // test/durability/replication.
+//
+//tier:release starts JVMs
 func TestTheTaggedFieldHarmsNoClient(t *testing.T) {
 	addr := real.Barnabas(t, 1).Addr
 	for name, want := range map[string]bool{wire.SoftwareName: true, "apache-kafka-java": false} {

@@ -15,6 +15,8 @@ import (
 // While ZooKeeper is away what the broker knows is served at once; what can't
 // be done is rejected while the client still listens, with codes that make it ask
 // again, and is not done later behind its back.
+//
+//tier:release starts JVMs
 func TestRequestsWithoutZooKeeper(t *testing.T) {
 	zk := real.StartZooKeeper(t)
 	b := real.Barnabas(t, 1, "zookeeper.connect="+zk.Addr)

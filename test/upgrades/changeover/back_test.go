@@ -27,6 +27,7 @@ func step(t *testing.T, words string, pairs ...string) string {
 	return strings.NewReplacer(pairs...).Replace(command)
 }
 
+//tier:release starts JVMs, and CI has the changeover and the move from a quorum
 func TestAQuorumGoesBackToKafka(t *testing.T) {
 	t.Parallel()
 	const superUser = "super.users=User:ANONYMOUS"

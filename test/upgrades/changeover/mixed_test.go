@@ -183,6 +183,8 @@ func (c *mixedCluster) finish() {
 }
 
 // Each release is raised to its default. From 2.6 that crosses AlterPartition and topic ids.
+//
+//tier:release restarts Kafka many times, and the test above interrupts a mixed cluster too
 func TestTheProtocolOfAMixedClusterIsRaisedWhileBrokersStop(t *testing.T) {
 	forEachRelease(t, []string{"3.9.1"}, func(t *testing.T, version string) {
 		from, to := "2.6", defaultProtocol(version)

@@ -9,6 +9,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release needs release 0.12.0
 func TestALinkReportsThatItsSourceHasOtherDefaultsForShareGroups(t *testing.T) {
 	t.Parallel()
 	source, c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_12)), fixture.Start(t, 1)

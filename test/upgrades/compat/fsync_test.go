@@ -65,6 +65,7 @@ func TestAfterACleanShutdownThePreviousReleaseAndKafkaServeEveryRecord(t *testin
 	verify(c.At(kafka.Addr))
 }
 
+//tier:release needs release 0.12.0
 func TestFsyncOptionsOfInitApplyToTheDirectoriesOfRelease012(t *testing.T) {
 	t.Parallel()
 	_, released := real.ReleaseAt(t, real.Release0_12)

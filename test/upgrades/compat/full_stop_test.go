@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
@@ -30,15 +29,10 @@ func upgradeByAFullStop(c *fixture.Cluster, running ...*fixture.Node) {
 	c.Start(c.Nodes...)
 }
 
-// CI takes the first release with a quorum, and the last without a rolling upgrade. The other tests open the quorums between.
-//
 //problem:causes release-too-old needs brokers of an earlier release
+//tier:release needs earlier releases, whose quorums CI opens from archives
 func TestAnOldClusterIsToldToStopAndOpensWholeAfterwards(t *testing.T) {
-	commits := []string{real.Release0_3, real.Release0_12}
-	if load.EveryVariant() {
-		commits = real.Releases[slices.Index(real.Releases, real.Release0_3):slices.Index(real.Releases, real.PreviousRelease)]
-	}
-
+	commits := real.Releases[slices.Index(real.Releases, real.Release0_3):slices.Index(real.Releases, real.PreviousRelease)]
 	for _, commit := range commits {
 		t.Run(commit[:7], func(t *testing.T) {
 			t.Parallel()

@@ -17,6 +17,7 @@ import (
 )
 
 //problem:causes team-limits-unsupported it needs an earlier release
+//tier:release needs release 0.12.0
 func TestTeamsBesideAReleaseWithoutThem(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 3, fixture.With(real.PatientPeers))
