@@ -229,6 +229,36 @@ func TestFiguresListTheBusiestTopicsAndSumTheRest(t *testing.T) {
 	}
 }
 
+func TestAFullResponseHasTheNewestEventsThatAreSelected(t *testing.T) {
+	const changes = 2 * maxEvents
+	r := newRig(t)
+	r.changeTopic("early")
+	for i := range changes {
+		r.changeTopic(fmt.Sprint("topic", i))
+		if i%1000 == 0 {
+			r.settle()
+		}
+	}
+
+	out := r.ask(eventreq.Request{})
+	first, want := out.Events[0].Resource.Name, fmt.Sprint("topic", changes-maxEvents)
+	if len(out.Events) != maxEvents || first != want || !out.Truncated {
+		t.Errorf("%d events from %s on, truncated: %t; want %d from %s on, truncated", len(out.Events), first, out.Truncated, maxEvents, want)
+	}
+	if out := r.ask(eventreq.Request{Topic: "early"}); len(out.Events) != 1 || out.Truncated {
+		t.Errorf("%d events of the first topic, truncated: %t; want its one", len(out.Events), out.Truncated)
+	}
+}
+
+func TestFiguresKeepANameThatJSONEscapes(t *testing.T) {
+	r := newRig(t)
+	r.addSample(r.now(), eventreq.Figures{Lag: map[string]int64{"r&d": 7}})
+	r.endPeriod(0)
+	if lag := r.ask(eventreq.Request{FiguresSince: r.now()}).Figures[0].Lag; lag["r&d"] != 7 {
+		t.Errorf("lags = %v, want 7 for r&d", lag)
+	}
+}
+
 // BenchmarkServeAWeek is one broker's part of events --since 7d, with every list of the figures full.
 func BenchmarkServeAWeek(b *testing.B) {
 	r := newRig(b)
