@@ -32,23 +32,44 @@ type run struct {
 	err      error
 }
 
-// call returns the result of a run that begins after the call does, so that it shows the effect of
-// a remedy that the caller has just applied.
-func (s *source) call(ctx context.Context) ([]problem.Problem, error) {
+// callAll returns a run of each source that begins after the call does, so that it shows the effect of
+// a remedy that the caller has just applied. It waits for them until soon after ctx ends.
+func callAll(ctx context.Context, sources []*source) []*run {
 	deadline, bounded := ctx.Deadline()
 	if !bounded {
 		deadline = time.Now().Add(longestCheck)
 	}
-	r := s.join(deadline)
-	select {
-	case <-r.done:
-		return r.problems, r.err
-	case <-ctx.Done():
+	runs := make([]*run, len(sources))
+	for i, s := range sources {
+		runs[i] = s.join(deadline)
 	}
+
+	if !await(ctx, runs) {
+		late, cancel := context.WithTimeout(context.Background(), lateResult)
+		defer cancel()
+		await(late, runs)
+	}
+	return runs
+}
+
+// await reports whether all runs have ended before ctx.
+func await(ctx context.Context, runs []*run) bool {
+	for _, r := range runs {
+		select {
+		case <-r.done:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// result does not wait.
+func (r *run) result() ([]problem.Problem, error) {
 	select {
 	case <-r.done:
 		return r.problems, r.err
-	case <-time.After(lateResult):
+	default:
 		return nil, errCheckTimeout
 	}
 }
