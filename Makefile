@@ -13,8 +13,6 @@
 # Check
 #   make check            format, vet, staticcheck, go fix, lint, and types on every platform; needs npm for the web UI
 #   make check-format     only gofmt
-#   make check-code       only vet and the types on every platform
-#   make check-rest       only staticcheck, go fix, and the modules in packaging/build and bench/headline
 #   make lint             only the lint test and the web UI's checks
 #   make cross            compile for each of PLATFORMS
 #   make vuln             known vulnerabilities in Go and the dependencies; needs the internet
@@ -36,7 +34,7 @@
 #   make bench-sustained  compare the cluster of "barnabas init" with Kafka in pairs, and rewrite its section and the README's table
 #   make bench-busy       moves, compaction, a backup, tiering and a link beside a steady producer
 #   make bench-scale      many partitions beside Kafka, and a rolling restart of 30 brokers
-.PHONY: build help run run-cluster install uninstall dist image-testcontainers check check-code check-rest check-format lint cross test test-interop test-containers test-quick cover vuln
+.PHONY: build help run run-cluster install uninstall dist image-testcontainers check check-format lint cross test test-interop test-containers test-quick cover vuln
 SHELL := /bin/bash -o pipefail
 # With equal flags, all targets and all checkouts share the build cache. Every link drops the
 # debug information, so the compiler need not write it.
@@ -94,25 +92,19 @@ image-testcontainers: build
 	packaging/testcontainers/build bin/barnabas '$(VERSION)' '$(DIST)/barnabas-testcontainers-$(VERSION).image.tar'
 
 TAGS_ALL := interop,release,record,soak,bench,containers
-check check-code check-rest lint cross dist: export GOGC := $(TOOLCHAIN_GOGC)
-check: check-format lint check-code check-rest
-
-check-code:
+check lint cross dist: export GOGC := $(TOOLCHAIN_GOGC)
+check: check-format lint
 	go test -count=1 -vet=off -timeout 1h ./test/packaging/platforms
 	go vet -tags $(TAGS_ALL) ./...
+	go tool staticcheck -tags $(TAGS_ALL) ./...
+	go fix -diff -tags $(TAGS_ALL) ./...
+	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" . && go fix -diff .
+	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" . && go fix -diff .
 	bash -n bench/setup
 	sh -n bench/isolate
 	for script in test/packaging/containers/{setup*,cluster,boot,bin/*} packaging/testcontainers/*; do bash -n $$script || exit 1; done
 	bash -n packaging/run-cluster
 	bash -n test/packaging/emulate-arm64
-
-# .ci/run leaves these to "make test-release". staticcheck and go fix mostly find unused code and outdated idioms,
-# and each analyzes every package once more. The two modules are no part of the binary, and have dependencies of their own.
-check-rest:
-	go tool staticcheck -tags $(TAGS_ALL) ./...
-	go fix -diff -tags $(TAGS_ALL) ./...
-	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" . && go fix -diff .
-	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" . && go fix -diff .
 
 check-format:
 	@unformatted=$$(gofmt -l barnabastest bench client cmd examples internal packaging test) || exit 1; \

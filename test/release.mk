@@ -20,7 +20,7 @@ RELEASE_PARTS := $(addprefix test-release-,access applications brokers coordinat
 # The parts run in turn even with -j, and a failed part does not hide the results of the others.
 test-release: setup-release
 ifeq ($(PKG)$(value RUN),)
-	@$(MAKE) -j1 --keep-going --assume-old=setup-release check-rest $(RELEASE_PARTS)
+	@$(MAKE) -j1 --keep-going --assume-old=setup-release $(RELEASE_PARTS)
 else
 	@$(RUN_TIER) $@ $(PKG)
 endif

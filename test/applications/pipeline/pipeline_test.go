@@ -198,7 +198,6 @@ func TestOneCommandRunsTheWholeExample(t *testing.T) {
 	}
 }
 
-//tier:release analyzes the types of large libraries
 func TestThePythonPassesRuffAndMypy(t *testing.T) {
 	t.Parallel()
 	const settings, allExamples = example + "pyproject.toml", example + ".."

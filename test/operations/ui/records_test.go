@@ -24,7 +24,6 @@ import (
 // The browser scripts search from generatedEpoch on.
 var generatedEpoch = time.Date(2024, 1, 31, 0, 0, 0, 0, time.UTC)
 
-//tier:release takes a browser through many megabytes
 func TestDownloadsColumnsAndQueuesForThreePeopleWithANodeDown(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)
