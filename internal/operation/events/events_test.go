@@ -178,6 +178,20 @@ func TestEachCauseIsOneLine(t *testing.T) {
 	}
 }
 
+func TestEachOfTwoEqualLossesIsCountedOnce(t *testing.T) {
+	var recorded []eventreq.Event
+	for _, name := range []string{"billing", "dashboard"} {
+		skipped := withCount(lasting(2, eventreq.Skipped, problem.Topic("clicks"), 500, 500), 900)
+		skipped.User, skipped.Client = "User:app", name+"-app"
+		recorded = append(recorded, withCount(lasting(1, eventreq.Deleted, group(name), 0, 0), 900, "clicks"), skipped)
+	}
+
+	events := assemble(responses(1000, recorded...), Query{Since: night}).Events
+	if summary := Summarize(events); !strings.Contains(summary, "2 losses") {
+		t.Errorf("summary = %q, want 2 losses", summary)
+	}
+}
+
 func TestTheFirstStartOfAClusterIsOneLineAndNothingToSummarize(t *testing.T) {
 	parts := responses(100,
 		started(1, 0), started(2, 1), started(3, 30), suspect(1, 3, 5, 30),

@@ -109,17 +109,21 @@ func joinLosses(events []Event) []Event {
 		topic   string
 		records int64
 	}
-	ofGroups := map[loss]*Event{}
+	// Groups that stood at the same offsets lose the same number of records.
+	ofGroups := map[loss][]*Event{}
 	for i, e := range events {
 		if e.Kind == eventreq.Deleted && len(e.Topics) == 1 {
-			ofGroups[loss{e.Topics[0], e.Count}] = &events[i]
+			key := loss{e.Topics[0], e.Count}
+			ofGroups[key] = append(ofGroups[key], &events[i])
 		}
 	}
 
 	isFolded := make([]bool, len(events))
 	for i, e := range events {
-		if owner := ofGroups[loss{e.Resource.Name, e.Count}]; owner != nil && e.Kind == eventreq.Skipped && len(owner.Effects) == 0 {
-			owner.Effects, isFolded[i] = []Event{e}, true
+		key := loss{e.Resource.Name, e.Count}
+		if owners := ofGroups[key]; len(owners) > 0 && e.Kind == eventreq.Skipped {
+			owners[0].Effects, isFolded[i] = []Event{e}, true
+			ofGroups[key] = owners[1:]
 		}
 	}
 	return without(events, isFolded)
