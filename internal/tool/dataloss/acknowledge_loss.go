@@ -24,7 +24,7 @@ func AcknowledgeLossCommand() *cli.Command {
 				"The records that late replicas have set aside then expire after log.set.aside.retention.ms, counted from their truncation, " +
 				"so restore what you need first. A broker that is down keeps its files, and reports them when it is back. " +
 				"With --group, it ends the warning that the group has lost unread records. A later loss is reported again. " +
-				"It needs Alter on the cluster.",
+				"It needs Alter on the cluster, and with --group also Describe on the group.",
 			Options:          []string{"topic", "all-topics", "group", "dry-run"},
 			Examples:         []string{"barnabas acknowledge-loss --topic orders --profile prod"},
 			NoDefaultCluster: true,
