@@ -17,9 +17,14 @@ const (
 	noteTime = 10 * time.Minute
 	// maxHandover bounds the losses of a handover, and its positions. Each has a random choice, so all arrive in time.
 	maxHandover = 2000
+	// maxQuietNotes is the number of notes from which a group without a warning gets none. Every check sends them all.
+	maxQuietNotes = 200
+	// quietNoteTime is the age at which the note on such a group is renewed. It is stopped, so little changes.
+	quietNoteTime = time.Minute
 )
 
-// handover is what one broker knows of the groups that have a warning, whoever coordinates them. It is never changed.
+// handover is what one broker knows of the groups that have a warning, or that are stopped with unread records,
+// whoever coordinates them. It is never changed.
 type handover struct {
 	Losses []lossTotal `json:"losses,omitempty"`
 	Notes  []groupNote `json:"notes,omitempty"`
@@ -49,12 +54,12 @@ type positionNote struct {
 func (f *groupForecast) handover() *handover {
 	maps.DeleteFunc(f.notes, func(_ string, n groupNote) bool { return f.now-f.timeOf(n.CheckedMs) > noteTime })
 	for _, g := range f.sampled {
-		if f.losses[g.id] != nil || slices.ContainsFunc(g.positions, position.hasWarning) {
+		if f.losses[g.id] != nil || slices.ContainsFunc(g.positions, position.hasWarning) || f.needsQuietNote(g) {
 			f.notes[g.id] = f.noteOn(g)
 		}
 	}
 
-	h := &handover{}
+	h := &handover{Notes: make([]groupNote, 0, min(len(f.notes), maxHandover))}
 	for _, topics := range f.losses {
 		if len(h.Losses) < maxHandover {
 			h.Losses = slices.AppendSeq(h.Losses, maps.Values(topics))
@@ -70,6 +75,24 @@ func (f *groupForecast) handover() *handover {
 }
 
 func (p position) hasWarning() bool { return p.isStalled || len(p.raise) > 0 }
+
+func (p position) hasBacklog() bool { return p.unread > 0 && p.oldest.Age > 0 }
+
+// needsQuietNote reports whether a stopped group is due for a note. Without one, its next coordinator could not
+// tell records that are deleted during the change from an aborted tail.
+func (f *groupForecast) needsQuietNote(g *watchedGroup) bool {
+	isWaiting := !f.isRunning(g) && slices.ContainsFunc(g.positions, position.hasBacklog)
+	n, found := f.notes[g.id]
+	if !found {
+		return isWaiting && len(f.notes) < maxQuietNotes
+	}
+
+	// The next coordinator records an event for what is deleted beyond the note's start, so this one must not have.
+	if !slices.EqualFunc(g.positions, n.Positions, func(p position, noted positionNote) bool { return p.start == noted.Start }) {
+		return true
+	}
+	return isWaiting && !f.isWithin(quietNoteTime, f.timeOf(n.CheckedMs))
+}
 
 func (f *groupForecast) noteOn(g *watchedGroup) groupNote {
 	n := groupNote{Group: g.id, CheckedMs: f.wallMs, IsService: g.isService, Deleted: maps.Clone(g.deleted)}
@@ -108,6 +131,16 @@ func (f *groupForecast) takeOver(id string) *watchedGroup {
 			oldest: p.Oldest, waited: p.Waited, activeAt: max(never, f.now-p.Inactive), raise: p.Raise,
 			isStalled: p.IsStalled, isBehind: p.IsBehind, isLeft: p.IsLeft, isInherited: true,
 		})
+	}
+
+	// A coordinator that has restarted recalls the loss that it counted after this note.
+	for _, t := range f.losses[id] {
+		if t.ChangedMs > n.CheckedMs {
+			g.deleted = nil
+			for i := range g.positions {
+				g.positions[i].start = -1
+			}
+		}
 	}
 	return g
 }

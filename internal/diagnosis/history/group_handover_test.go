@@ -61,6 +61,53 @@ func TestALossAfterTheLastHandoverCountsOnce(t *testing.T) {
 	}
 }
 
+func TestRecordsThatAreDeletedDuringAChangeOfCoordinatorAreLost(t *testing.T) {
+	w, _ := newGroupWorld(t, 7*day)
+	w.write(100)
+	w.run(time.Hour)
+	w.wantNoneSoFar()
+
+	w.start = 30
+	for range 3 {
+		w.moveGroups()
+		w.run(time.Hour)
+		w.want(lost(30))
+	}
+
+	w.start = 50
+	w.run(time.Hour)
+	w.want(lost(50))
+	if w.recorded != 50 {
+		t.Errorf("lost records in the events = %d, want 50", w.recorded)
+	}
+}
+
+func TestALossJustBeforeARestartCountsOnce(t *testing.T) {
+	for _, isBackInTime := range []bool{false, true} {
+		w, _ := newGroupWorld(t, 7*day)
+		w.write(100)
+		w.run(time.Hour)
+		w.copyHandover(w.forecast, w.peer)
+		w.start = 100
+		w.run(checkInterval)
+		w.copyHandover(w.forecast, w.peer)
+		w.run(checkInterval)
+		w.want(lost(100))
+
+		recalled := w.forecast.losses["billing"]["orders"]
+		recalled.IsRecalled = true
+		w.forecast = w.peer
+		if isBackInTime {
+			w.forecast.adoptTotal(recalled)
+		}
+		w.run(time.Minute)
+		w.want(lost(100))
+		if w.recorded != 100 {
+			t.Errorf("lost records in the events = %d, want 100", w.recorded)
+		}
+	}
+}
+
 func TestNoCopyBringsBackTheLossOfADeletedGroup(t *testing.T) {
 	w, _ := newGroupWorld(t, time.Hour)
 	w.write(100)

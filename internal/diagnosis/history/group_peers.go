@@ -21,7 +21,7 @@ const (
 
 var _ = command.Define[struct{}](command.Spec{
 	Name: handoverCommand, Access: command.ClusterAction,
-	Summary: "Returns what a broker knows of the groups that have a warning, for their next coordinator.",
+	Summary: "Returns what a broker knows of stopped groups and those with a warning, for their next coordinator.",
 })
 
 // groupState is what the measuring goroutine has published of its latest check. It is never changed.
