@@ -6,69 +6,83 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
-	// fetchWait is the least that the client allows. A broker waits that long only if it can deliver nothing yet.
+	// fetchWait is the least that the client allows. It is also the pause between the fetches that find no job.
 	fetchWait = 10 * time.Millisecond
-	// A worker without a job pauses between its polls, for a tenth of the time since the last job.
-	minPause, maxPause = 2 * time.Millisecond, 100 * time.Millisecond
+	// A worker that has had no job for idleAfter pauses for idlePause instead.
+	idleAfter = time.Second
+	idlePause = 100 * time.Millisecond
 )
 
 // jobSearch finds a worker's next job. The client asks one broker at a time, so a broker without a job must
-// respond at once, or it would delay those of the others. The client would then ask without end, so the search
-// ends each poll that has been through all brokers, and pauses. The client fetches only during a poll.
+// respond at once, or it would delay the jobs of the others. The client would then ask without end. But it
+// fetches only during a poll, so the search ends its polls and pauses between them.
 type jobSearch struct {
+	arrived wakeup.Signal // a fetch that outlasted its poll has brought a job
+
 	mu struct {
 		sync.Mutex                    // a leaf; the client's goroutines take it too
-		end        context.CancelFunc // of the latest poll
-		asked      map[int32]bool     // the brokers that it has sent a fetch to
-		idle       bool               // it ends after one broker, which spares a large cluster
+		end        context.CancelFunc // of the latest poll, or nil
+		asked      map[int32]bool     // the brokers that it has sent a fetch to; nil if it is to send only one
 	}
 }
+
+func newJobSearch() *jobSearch { return &jobSearch{arrived: wakeup.NewSignal()} }
 
 func (s *jobSearch) options() []kgo.Opt {
 	return []kgo.Opt{kgo.WithHooks(s), kgo.FetchMinBytes(0), kgo.FetchMaxWait(fetchWait)}
 }
 
 // await polls for one job, since the next poll would accept another that has not run.
+// Its first poll asks every broker, and each further one the next broker.
 func (s *jobSearch) await(ctx context.Context, k *kgo.Client) kgo.Fetches {
-	for began := time.Now(); ; {
-		fetches := s.poll(ctx, k, pauseAfter(time.Since(began)) == maxPause)
+	began := time.Now()
+	for asked := map[int32]bool{}; ; asked = nil {
+		fetches := s.poll(ctx, k, asked)
 		if ctx.Err() != nil || !errors.Is(fetches.Err0(), context.Canceled) || fetches.NumRecords() > 0 {
 			return fetches
 		}
-		pacing.Sleep(ctx, pauseAfter(time.Since(began))) // the next poll reports the end of ctx
+
+		pause := fetchWait
+		if time.Since(began) >= idleAfter {
+			pause = idlePause
+		}
+		select {
+		case <-time.After(pause):
+		case <-s.arrived:
+		case <-ctx.Done(): // the next poll reports it
+		}
 	}
 }
 
-func pauseAfter(withoutJob time.Duration) time.Duration {
-	return min(max(withoutJob/10, minPause), maxPause)
-}
-
-func (s *jobSearch) poll(ctx context.Context, k *kgo.Client, idle bool) kgo.Fetches {
+func (s *jobSearch) poll(ctx context.Context, k *kgo.Client, asked map[int32]bool) kgo.Fetches {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 
 	s.mu.Lock()
-	s.mu.end, s.mu.asked, s.mu.idle = end, map[int32]bool{}, idle
+	s.mu.end, s.mu.asked = end, asked
 	s.mu.Unlock()
 	return k.PollRecords(ctx, 1)
 }
 
-// OnBrokerWrite implements kgo.HookBrokerWrite. A fetch shows that the previous one has brought no job.
+// OnBrokerWrite implements kgo.HookBrokerWrite.
 func (s *jobSearch) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if key != kmsg.ShareFetch.Int16() || s.mu.end == nil {
-		return
-	}
-	if s.mu.asked[broker.NodeID] || s.mu.idle && len(s.mu.asked) > 0 {
+	switch {
+	case key != kmsg.ShareFetch.Int16() || s.mu.end == nil:
+	case s.mu.asked == nil || s.mu.asked[broker.NodeID]:
 		s.mu.end()
+	default:
+		s.mu.asked[broker.NodeID] = true
 	}
-	s.mu.asked[broker.NodeID] = true
 }
+
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
+func (s *jobSearch) OnFetchRecordBuffered(*kgo.Record) { s.arrived.Wake() }

@@ -21,7 +21,7 @@ const maxRenewInterval = 5 * time.Second
 type shareWorker struct {
 	job     *jobRunner
 	decoder records.Decoder
-	search  jobSearch
+	search  *jobSearch
 	// fetched is the newest job that the client has locked. As a poll returns, the client may fetch
 	// one more, which waits for the running job. The client's goroutines set it.
 	fetched atomic.Pointer[lockedJob]
@@ -47,7 +47,7 @@ func newShareWorker(c *cli.Call, client map[string]string) (*shareWorker, error)
 		return nil, err
 	}
 
-	w := &shareWorker{job: job}
+	w := &shareWorker{job: job, search: newJobSearch()}
 	if w.decoder.Key, err = newDecoder(props, "key", registry); err != nil {
 		return nil, err
 	}
