@@ -96,7 +96,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("its damaged logs", b.checkDamage)
 	s.Add("its topic ids", b.checkTopicIDs)
 	s.Add("the deletions that Kafka has missed", b.checkMissedDeletions)
-	s.Add("its kept files", b.checkKeptFiles)
+	s.add(&source{name: "its kept files", check: b.checkKeptFiles, lasts: b.keptFilesLast})
 	s.Add("retention and compaction", b.checkCleanup)
 	s.Add("its internal topics", b.checkInternalTopics)
 	s.Add("its clock", b.checkClock)

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/storage/layout"
@@ -34,6 +35,12 @@ var (
 		Runbook: "docs/recover/damage.md",
 	})
 )
+
+// keptFilesLast spaces the listings of large log directories. The history would have one made every ten seconds.
+func (b *Broker) keptFilesLast() time.Duration {
+	const perLog, most = 10 * time.Millisecond, 5 * time.Minute
+	return min(time.Duration(len(b.Storage.Logs()))*perLog, most)
+}
 
 func (b *Broker) checkKeptFiles(context.Context) ([]problem.Problem, error) {
 	var problems []problem.Problem

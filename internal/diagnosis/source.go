@@ -16,11 +16,15 @@ var errCheckTimeout = errors.New("it timed out")
 type source struct {
 	name  string
 	check problem.Source
+	// lasts, if set, returns for how long a result may stand in for those of later samples.
+	lasts func() time.Duration
 
 	mu struct {
 		sync.Mutex
 		next    *run      // has not begun, so callers may still join it
 		started time.Time // of the current run; zero if the source has no goroutine
+		last    *run      // the latest that has ended, if lasts is set
+		expires time.Time // when samples stop using it
 	}
 }
 
@@ -32,16 +36,15 @@ type run struct {
 	err      error
 }
 
-// callAll returns a run of each source that begins after the call does, so that it shows the effect of
-// a remedy that the caller has just applied. It waits for them until soon after ctx ends.
-func callAll(ctx context.Context, sources []*source) []*run {
+// callAll returns a run of each source, which is that of join or of sample. It waits for them until soon after ctx ends.
+func callAll(ctx context.Context, sources []*source, begin func(*source, time.Time) *run) []*run {
 	deadline, bounded := ctx.Deadline()
 	if !bounded {
 		deadline = time.Now().Add(longestCheck)
 	}
 	runs := make([]*run, len(sources))
 	for i, s := range sources {
-		runs[i] = s.join(deadline)
+		runs[i] = begin(s, deadline)
 	}
 
 	if !await(ctx, runs) {
@@ -74,6 +77,19 @@ func (r *run) result() ([]problem.Problem, error) {
 	}
 }
 
+// sample is join for the periodic callers, which accept a recent result of a costly check.
+func (s *source) sample(deadline time.Time) *run {
+	s.mu.Lock()
+	last, expires := s.mu.last, s.mu.expires
+	s.mu.Unlock()
+	if time.Now().Before(expires) {
+		return last
+	}
+	return s.join(deadline)
+}
+
+// join returns a run that begins after the call does, so that it shows the effect of a remedy that the
+// caller has just applied.
 func (s *source) join(deadline time.Time) *run {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,6 +109,12 @@ func (s *source) join(deadline time.Time) *run {
 func (s *source) work() {
 	for r := s.takeNext(); r != nil; r = s.takeNext() {
 		r.execute(s.check)
+		if s.lasts != nil && r.err == nil {
+			expires := time.Now().Add(s.lasts())
+			s.mu.Lock()
+			s.mu.last, s.mu.expires = r, expires
+			s.mu.Unlock()
+		}
 	}
 }
 
