@@ -187,8 +187,9 @@ func TestEachOfTwoEqualLossesIsCountedOnce(t *testing.T) {
 	}
 
 	events := assemble(responses(1000, recorded...), Query{Since: night}).Events
-	if summary := Summarize(events); !strings.Contains(summary, "2 losses") {
-		t.Errorf("summary = %q, want 2 losses", summary)
+	losses := slices.DeleteFunc(events, func(e Event) bool { return e.Kind != eventreq.Deleted && e.Kind != eventreq.Skipped })
+	if len(losses) != 2 {
+		t.Errorf("losses = %+v, want 2", losses)
 	}
 }
 
@@ -215,7 +216,7 @@ func TestASummaryCountsTheWorstFirst(t *testing.T) {
 		change(0, "DeleteTopics", "topic a"), change(5, "DeleteTopics", "topic b"), suspect(1, 3, 10, 20), suspect(2, 3, 10, 20),
 		withCount(lasting(1, eventreq.Deleted, group("g"), 30, 30), 5, "c"), stopped(1, 100), started(1, 110),
 	), Query{Since: night})
-	if got, want := Summarize(h.Events), "1 loss of unread records, 1 node failure, 1 restart, 2 changes"; got != want {
+	if got, want := Summarize(h.Events), "unread records lost in 1 topic, 1 node failure, 1 restart, 2 changes"; got != want {
 		t.Errorf("summary = %q, want %q", got, want)
 	}
 }
@@ -226,7 +227,10 @@ func TestASummaryCountsALossOnceThatTwoCoordinatorsHaveSeen(t *testing.T) {
 		withCount(lasting(2, eventreq.Deleted, group("g"), 300, 300), 7, "c"),
 	), Query{Since: night})
 	expectTexts(t, Condense(h.Events, time.Local), "group g lost 12 unread records of c to retention or a deletion")
-	if got, want := Summarize(h.Events), "1 loss of unread records"; got != want {
+
+	// The leader has seen the consumer skip a part of those.
+	h.Events = append(h.Events, assemble(responses(1000, withCount(lasting(3, eventreq.Skipped, problem.Topic("c"), 400, 400), 9)), Query{Since: night}).Events...)
+	if got, want := Summarize(h.Events), "unread records lost in 1 topic"; got != want {
 		t.Errorf("summary = %q, want %q", got, want)
 	}
 }

@@ -2,7 +2,6 @@ package events
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -77,17 +76,26 @@ func (h *History) IsComplete() bool {
 	return h != nil && !slices.ContainsFunc(h.Gaps, func(g Gap) bool { return g.Cause != GapBegins && g.Cause != GapClock })
 }
 
-// The nouns of a summary, with the worst first.
+// The nouns of a summary, with the worst first. Lost records precede them.
 var summaryNouns = []string{
-	"loss of unread records", "node failure", "full disk", "past problem", "rebalance loop", "failed login", "restart", "change",
+	"node failure", "full disk", "past problem", "rebalance loop", "failed login", "restart", "change",
 }
 
 // Summarize counts the events by what they are, as in "1 node failure, 3 changes". It returns "" if nothing has happened.
 func Summarize(events []Event) string {
 	counts := map[string]int64{}
 	var summed []Event
+
+	// A coordinator and a leader may each have seen a part of one loss, so only its topic is certain.
+	lostIn := map[string]bool{}
 	for _, e := range events {
 		switch noun := summaryNoun(&e); {
+		case e.Kind == eventreq.Skipped:
+			lostIn[e.Resource.Name] = true
+		case e.Kind == eventreq.Deleted:
+			for _, topic := range e.Topics {
+				lostIn[topic] = true
+			}
 		case e.Kind == eventreq.FailedLogins:
 			counts[noun] += e.Count
 		case isCountedApart(e.Kind):
@@ -97,17 +105,17 @@ func Summarize(events []Event) string {
 		}
 	}
 
-	// The parts of a loss or a loop are one line, which does not say how many there were.
+	// The parts of a loop are one line, which does not say how many there were.
 	for _, line := range joinRepeats(summed, time.Local) {
 		counts[summaryNoun(&line)]++
 	}
 
 	var parts []string
+	if len(lostIn) > 0 {
+		parts = append(parts, "unread records lost in "+counted(int64(len(lostIn)), "topic"))
+	}
 	for _, noun := range summaryNouns {
-		switch n := counts[noun]; {
-		case n > 1 && strings.HasPrefix(noun, "loss"):
-			parts = append(parts, fmt.Sprintf("%d losses of unread records", n))
-		case n > 0:
+		if n := counts[noun]; n > 0 {
 			parts = append(parts, counted(n, noun))
 		}
 	}
@@ -124,8 +132,6 @@ func summaryNoun(e *Event) string {
 			return ""
 		}
 		return "change"
-	case eventreq.Deleted, eventreq.Skipped:
-		return "loss of unread records"
 	case Crashed, Unreachable, DiskFault, dirOffline:
 		return "node failure"
 	case diskFull:

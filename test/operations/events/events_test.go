@@ -106,7 +106,7 @@ func TestWhyNamesALossAndTheLatestChanges(t *testing.T) {
 	c.Commit("billing", "clicks", 0, 4)
 	summary, _, _ := strings.Cut(c.Run("why --group billing --interval 1ms"), "\n")
 	fixture.Contains(t, summary, "Group billing has no lag. But on", loss)
-	fixture.Contains(t, c.Output("status"), "In the last 24 hours: 1 loss of unread records")
+	fixture.Contains(t, c.Output("status"), "In the last 24 hours: unread records lost in 1 topic")
 
 	_, err := c.Using(kgo.ClientID("\x1b[2Jscript\n")).Admin().DeleteGroups(c.Context(), "billing")
 	fixture.Check(t, err)

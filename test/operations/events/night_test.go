@@ -75,7 +75,7 @@ func TestEventsExplainABadNight(t *testing.T) {
 // expectExplained asks the questions of the morning after. old are the offsets that the moved group had.
 func (n *night) expectExplained(source, output string, old []any) {
 	for question, pattern := range map[string]string{
-		"whether anything happened":                `In the last 24 hours: .*loss.*node failure`,
+		"whether anything happened":                `In the last 24 hours: unread records lost in 1 topic.*node failure`,
 		"who changed the retention, and from what": `bob set retention.ms of clicks from 3d to 20s`,
 		"who moved the group":                      `(?s)bob moved group billing back by .*carol moved group billing forward`,
 		"from which offsets":                       fmt.Sprintf(`clicks-0 from %d to 0, clicks-1 from %d to 0, clicks-2 from %d to 0`, old...),
