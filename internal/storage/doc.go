@@ -56,7 +56,7 @@
 //	the manifest       manifest_load.go manifest_save.go
 //	leader epochs      epochs.go epochs_load.go
 //	producers          load_producers.go producers_backfill.go producers_query.go replay_missed.go
-//	transactions       transactions_sync.go
+//	transactions       transactions_sync.go last_marker.go
 //	topic ids          topicid.go
 //	truncation         truncate.go setaside.go
 //	retention          retention.go retention_policy.go retention_trim.go retention_verify.go
