@@ -49,7 +49,7 @@ func (s *leaderSyncs) request(p *Partition) {
 }
 
 func (s *leaderSyncs) sync(ctx context.Context, p *Partition, slots semaphore.Semaphore) {
-	p.log.Gather(ctx)
+	p.log.Gather()
 	written := p.log.AppendedBytes()
 	err := p.log.Commit(ctx, slots)
 	p.syncedBytes.Store(written)

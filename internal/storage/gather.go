@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"context"
 	"time"
 
 	"barnabas/internal/storage/gather"
@@ -16,39 +15,42 @@ func (l *Log) Gathering() gather.Plan { return l.dir().redo.meter.Plan() }
 
 // Gather precedes a leader's Commit, and waits for further appends if the directory's plan says so.
 // Calls must not overlap.
-func (l *Log) Gather(ctx context.Context) {
+func (l *Log) Gather() {
 	plan := l.Gathering()
 	if plan.Wait == 0 {
 		return
 	}
 
 	l.mu.Lock()
-	owed := l.undurableLocked()
-	if !plan.Gathers(owed) || owed >= plan.Enough {
-		l.mu.Unlock()
+	defer l.mu.Unlock()
+	if owed := l.undurableLocked(); !plan.Gathers(owed) || owed >= plan.Enough {
 		return
 	}
-	gathered := make(chan struct{})
-	l.mu.redo.gathered = gathered
-	l.mu.Unlock()
 
-	limit := time.NewTimer(plan.Wait)
+	expired := false // guarded by l.mu
+	limit := time.AfterFunc(plan.Wait, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		expired = true
+		l.mu.idle.Broadcast()
+	})
 	defer limit.Stop()
-	select {
-	case <-gathered:
-	case <-limit.C:
-	case <-ctx.Done():
+
+	l.mu.redo.gathering = true
+	for l.mu.redo.gathering && !expired {
+		l.mu.idle.Wait()
 	}
+	l.mu.redo.gathering = false
 }
 
-// endGatherLocked follows an append. Gather need not be waiting any more.
+// endGatherLocked follows an append.
 func (l *Log) endGatherLocked() {
 	s := &l.mu.redo
-	if s.gathered == nil {
+	if !s.gathering {
 		return
 	}
 	if owed := l.undurableLocked(); owed == 0 || owed >= l.Gathering().Enough {
-		close(s.gathered)
-		s.gathered = nil
+		s.gathering = false
+		l.mu.idle.Broadcast()
 	}
 }

@@ -35,7 +35,7 @@ func TestALeaderGathersWholeBatchesAndThenFsyncsThem(t *testing.T) {
 					if i == 0 {
 						go func() {
 							began := time.Now()
-							b.l.Gather(t.Context())
+							b.l.Gather()
 							waited <- time.Since(began)
 						}()
 					}

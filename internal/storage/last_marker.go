@@ -11,7 +11,7 @@ const markerSize = record.BatchHeaderSize + 17
 // load an idle log, but reads the end of its last segment once. Of any other log it knows nothing.
 func (l *Log) MayEndWithMarker() bool {
 	end := l.EndOffset()
-	if l.plainEnd.Load() == end {
+	if end == 0 || l.foundPlain.Load() && end == l.found.recovery {
 		return false
 	}
 	if l.state.Load() != unloaded {
@@ -22,6 +22,6 @@ func (l *Log) MayEndWithMarker() bool {
 	if last := record.Batch(tail); err != nil || len(last) == markerSize && last.BaseOffset() == end-1 && last.Control() {
 		return true
 	}
-	l.plainEnd.Store(end)
+	l.foundPlain.Store(true)
 	return false
 }

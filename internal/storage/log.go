@@ -49,6 +49,7 @@ type Log struct {
 	flushed    atomic.Int64 // records are durable up to here
 	inRedo     atomic.Int64 // or up to here, counting the redo file; see redo_log.go
 	unlisted   atomic.Bool  // see ensureListed
+	foundPlain atomic.Bool  // no marker precedes found.recovery; see MayEndWithMarker
 	syncDue    atomic.Int64 // and must be up to here to count as replicated; see transactions_sync.go
 	unsynced   atomic.Int64 // bytes appended since the last checkpoint
 	unsyncedAt atomic.Int64 // ms of the first append since the last background flush, 0: none
@@ -66,7 +67,6 @@ type Log struct {
 	assigned int32 // the newest epoch given to AssignEpoch, or -1; guarded by maintenance
 	found    foundOffsets
 	listed   atomic.Pointer[LogStats] // caches Stats
-	plainEnd atomic.Int64             // an end offset at which MayEndWithMarker was false
 
 	// Loading, and what it has found; see load.go.
 	state            atomic.Int32
@@ -114,7 +114,7 @@ type Log struct {
 	// mu is the append lock; see the package comment.
 	mu struct {
 		sync.Mutex
-		idle          sync.Cond // signalled when busy ends
+		idle          sync.Cond // broadcast when busy or redo.gathering ends
 		busy          bool      // appends are blocked while mu is released for I/O
 		appendedEpoch int32     // see noteEpochLocked
 		producers     *producerstate.State

@@ -20,7 +20,7 @@ type redoState struct {
 	segment    *segment.Segment // the only one that the marker's entries may belong to
 	durable    int64            // so many of its bytes survive a power loss
 	hasEntries bool             // the marker may have some
-	gathered   chan struct{}    // closing it ends Gather; or nil
+	gathering  bool             // Gather is waiting
 }
 
 // pendingEntry is an entry whose write has not ended.
