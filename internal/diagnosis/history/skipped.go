@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service/clients"
 )
@@ -47,6 +48,7 @@ func (s *Service) countSkips(ctx context.Context) {
 			return
 		case k := <-s.lateFetches:
 			k.offset, k.isRecord = s.o.Forecast.Lag.FirstKnown(k.TopicPartition, k.offset)
+			k.isRecord = k.isRecord || s.o.Metadata.Topic(topicname.Transactions) == nil // no marker was ever written
 			s.countSkip(k)
 		}
 	}
