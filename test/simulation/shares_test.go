@@ -150,7 +150,7 @@ func (c *client) shareFetch(tp wire.TopicPartition, broker int32, session *int32
 	acks []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) *kmsg.ShareFetchResponseTopicPartition {
 	r := call[*kmsg.ShareFetchResponse](c, broker, &kmsg.ShareFetchRequest{
 		Version: 2, GroupID: new(shareGroup), MemberID: &c.name, ShareSessionEpoch: *session, ShareAcquireMode: int8(c.rng.IntN(2)),
-		MaxWaitMillis: waitMillis, MaxBytes: 1 << 20, MaxRecords: records,
+		MinBytes: 1, MaxWaitMillis: waitMillis, MaxBytes: 1 << 20, MaxRecords: records,
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: c.w.tree.id(tp).topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{AcknowledgementBatches: acks}}}},
 	})
 	if r == nil || r.ErrorCode != 0 || r.Topics[0].Partitions[0].ErrorCode != 0 {
