@@ -105,8 +105,3 @@ func (c *cell) spread(m metric) (low, median, high float64) {
 	}
 	return v[0], (v[(len(v)-1)/2] + v[len(v)/2]) / 2, v[len(v)-1]
 }
-
-func (c *cell) median(m metric) float64 {
-	_, median, _ := c.spread(m)
-	return median
-}
