@@ -23,6 +23,8 @@ import (
 // markup is also in browser/harness.js. Without a slash it is a valid znode name.
 const markup = `<marquee>&amp;`
 
+func TestMain(m *testing.M) { real.Main(m) }
+
 func must(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := cmp.Or(errs...); err != nil {

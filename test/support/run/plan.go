@@ -39,11 +39,15 @@ var racedInCI = []string{
 	"internal/zk/zookeeper", "internal/backup", "internal/mirror", "internal/tier", "internal/diagnosis/history",
 }
 
+// withBrowser run before the other tests with real programs. Chromium aborts the requests of a page whenever
+// a network interface comes or goes, and other packages make bridges.
+var withBrowser = []string{"test/operations/ui", "test/operations/runbooks"}
+
 // longest start first, so that none is alone at the end.
 var longest = []string{
 	"test/upgrades/compat", "test/operations/tools", "test/features/mirror", "test/durability/safeguards",
 	"test/durability/storage", "test/features/backup", "test/access/security", "test/durability/replication",
-	"test/operations/ui", "test/applications/groups", "test/operations/runbooks", "test/brokers/cluster",
+	"test/applications/groups", "test/brokers/cluster",
 	"test/coordination/quorum", "test/durability/power", "test/durability/rejoin", "test/upgrades/changeover",
 	"test/coordination/keeper", "test/features/tier", "test/operations/metrics", "test/features/registry",
 	"test/operations/problems", "test/features/rest", "test/protocol/api", "test/scenarios",
@@ -138,12 +142,14 @@ func (b builder) releaseSimulationLane(simulation []testPackage) lane {
 // interopLanes run the tests with real programs, which often wait. A second lane uses that time for
 // the simulation, the race detector and the remaining tests.
 func (b builder) interopLanes(packages, simulation []testPackage) []lane {
-	var real, raced, sequential []testPackage
+	var browser, real, raced, sequential []testPackage
 	for _, p := range packages {
 		switch {
 		case slices.Contains(racedInCI, p.path):
 			raced = append(raced, p)
 		case !p.tagged && len(p.long) == 0: // the other tier has run all of it
+		case slices.Contains(withBrowser, p.path):
+			browser = append(browser, p)
 		case strings.HasPrefix(p.path, "test/"):
 			real = append(real, p)
 		default:
@@ -152,6 +158,7 @@ func (b builder) interopLanes(packages, simulation []testPackage) []lane {
 	}
 
 	first := slices.Concat(
+		b.allBut(b.plainTest(), b.ranInFirstTier, b.jobs, browser),
 		b.allBut(b.plainTest(), b.ranInFirstTier, b.jobs, real),
 		b.allBut(b.raceTest(), raceOff, max(1, b.jobs-1), raced),
 	)

@@ -91,7 +91,7 @@ func TestEveryTestOfTheModuleRunsInATier(t *testing.T) {
 		}
 	}
 
-	for _, path := range slices.Concat(inNoTier, inProcess, racedInCI, longest) {
+	for _, path := range slices.Concat(inNoTier, inProcess, racedInCI, withBrowser, longest) {
 		if _, err := os.Stat(path); err != nil {
 			t.Errorf("plan.go names a package that is gone: %v", err)
 		}

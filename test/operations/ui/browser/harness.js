@@ -14,6 +14,7 @@ export const setting = (name) =>
 export const browser = await chromium.launch({
   executablePath: setting("CHROMIUM"),
   chromiumSandbox: process.getuid?.() !== 0,
+  ignoreDefaultArgs: ["--disable-dev-shm-usage"], // which puts Chromium's shared memory on the disk that the tests keep busy
   args: [
     "--disable-gpu",
     "--disable-quic",
@@ -29,6 +30,16 @@ const errors = [];
 page.on("pageerror", (error) => errors.push(error.stack ?? error.message));
 page.on("console", (message) => /Content.Security.Policy|Trusted/.test(message.text()) && errors.push(message.text()));
 
+/**
+ * The requests that are pending or have failed, which explain a blank page.
+ * @type {Set<import("playwright-core").Request>}
+ */
+const unfinished = new Set();
+page.on("request", (request) => unfinished.add(request));
+page.on("requestfinished", (request) => unfinished.delete(request));
+const lastUnfinished = () =>
+  [...unfinished].slice(-10).map((request) => `${request.failure()?.errorText ?? "pending"} ${request.url()}`);
+
 export const text = () => page.locator("body").innerText();
 
 /**
@@ -41,7 +52,8 @@ export const step = async (name, run) => {
     await run();
     assert.deepEqual(errors, []);
   } catch (error) {
-    console.log(`FAIL ${name} at ${page.url()}\n${errors.join("\n")}\n${(await text()).slice(0, 2000)}`);
+    console.log([`FAIL ${name} at ${page.url()}`, ...errors, ...lastUnfinished()].join("\n"));
+    console.log((await text()).slice(0, 2000));
     throw error;
   }
   console.log(`ok ${name} (${Date.now() - started} ms)`);
