@@ -53,6 +53,7 @@ func (l *throttleLog) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ 
 	l.until.Store(new(time.Now().Add(d)))
 }
 
+//tier:release measures quotas over many seconds
 func TestOneMegabytePerSecond(t *testing.T) {
 	t.Parallel()
 	b, _ := startBarnabas(t, 1, nil, shortWindows)
@@ -209,6 +210,7 @@ func TestHeartbeatConnectionsAreMutedAndAuthorized(t *testing.T) {
 	}
 }
 
+//tier:release measures quotas over many seconds
 func TestConnectionCreationRate(t *testing.T) {
 	t.Parallel()
 	for _, prefix := range []string{"", "listener.name.sasl_plaintext."} {
@@ -223,6 +225,7 @@ func TestConnectionCreationRate(t *testing.T) {
 	}
 }
 
+//tier:release measures quotas over many seconds
 func TestQuotasSurviveRestartAndMutingDoesNotDelayShutdown(t *testing.T) {
 	t.Parallel()
 	b, process := startBarnabas(t, 1, nil)

@@ -65,6 +65,7 @@ func adminSession(t *testing.T, c *fixture.Secured, password string) *uiSession 
 	return s
 }
 
+//tier:release runs a cluster for a rarer case
 func TestTheUIManagesUsersOnANodeThatCannotReachItsPublicAddress(t *testing.T) {
 	t.Parallel()
 	c := fixture.NewSecured(t, 1, nil)

@@ -200,6 +200,7 @@ func TestAStepOfACAChangeCannotBeSkipped(t *testing.T) {
 	real.Until(t, timeout, "a node that can be replaced", func() bool { return checkConfig().Run() == nil })
 }
 
+//tier:release runs a cluster for a rarer case
 func TestOneNodeTakesAnOwnCertificateAndGrowsToThree(t *testing.T) {
 	t.Parallel()
 	own := real.PEM(t)

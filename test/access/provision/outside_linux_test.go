@@ -118,6 +118,7 @@ func (o outside) restartInTurn(afterEach func()) {
 }
 
 //problem:causes advertised-address-shared needs a cluster with an outside listener
+//tier:release runs a cluster for a rarer case
 func TestOutsideClientsKeepWritingThroughARollingRestartAndAChangeOfCA(t *testing.T) {
 	t.Parallel()
 	o := newOutside(t)

@@ -11,6 +11,7 @@ import (
 // The steps are those of "Remove a voter" in docs/operate/scaling/README.md.
 //
 //problem:causes quorum-two-voters needs a change of the voters
+//tier:release runs a cluster for a rarer case
 func TestABrokerTakesThePlaceOfAVoter(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 4, quick)

@@ -85,6 +85,7 @@ func TestADebugBundleHasNoSecretOrRecord(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestADebugBundleNamesTheNodesThatItLacks(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 3)

@@ -151,6 +151,8 @@ func keeper(t *testing.T, addr string) *zookeeper.Client {
 }
 
 // TestABrokerThatOthersDoNotTakeSaysWhy, and so do the others.
+//
+//tier:release runs a cluster to check a report
 func TestABrokerThatOthersDoNotTakeSaysWhy(t *testing.T) {
 	zk := real.ZooKeeper(t)
 	good := real.Barnabas(t, 1, between(zk, "PLAIN")...)

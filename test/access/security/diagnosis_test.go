@@ -17,6 +17,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release runs a cluster to check a report
 func TestCheckConfigFindsWhatWouldIsolateABroker(t *testing.T) {
 	pem, zk := real.PEM(t), real.StartKeeper(t).Addr
 	common := []string{"zookeeper.connect=" + zk, "security.inter.broker.protocol=SSL", "ssl.client.auth=required",

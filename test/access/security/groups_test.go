@@ -281,6 +281,7 @@ func TestApplyAndExportTakeGroups(t *testing.T) {
 	c.Succeeds("acls add --allow-principal Group:* --operation Read --topic pay", "* is not a wildcard in Group:*")
 }
 
+//tier:release runs a cluster to check a report
 func TestAnACLForAGroupGetsNoWarningWhereABrokerHasTheClaim(t *testing.T) {
 	t.Parallel()
 	for _, properties := range [][]string{nil, {groupsClaim + "=", "listener.name.oauth." + groupsClaim + "=groups"}} {
@@ -289,6 +290,7 @@ func TestAnACLForAGroupGetsNoWarningWhereABrokerHasTheClaim(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestAnACLForAGroupGetsAWarningOnlyIfTheClaimIsKnownToBeMissing(t *testing.T) {
 	t.Parallel()
 	const add = "acls add --allow-principal Group:ops --operation Read --topic pay"

@@ -149,6 +149,7 @@ func TestPasswordsAreChangedAndUsersDeletedThroughAProfile(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestNoCommandWarnsOfTheSettingsOfUsersCreate(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 1)

@@ -95,6 +95,7 @@ func checkChanges(t *testing.T, u fixture.User, replay *connect.Replay) {
 	fixture.Lacks(t, ops.Succeeds("consume order-status"), "no effect")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestAFrozenBrokerLeavesAPartialListAndNothingLost(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 3, fixture.With(real.PatientPeers, "zookeeper.session.timeout.ms=60000"))

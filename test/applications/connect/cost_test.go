@@ -41,6 +41,7 @@ func poller(u fixture.User, seen *traffic) func() connectors.Listing {
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestAnOpenPageReadsOnlyNewRecords(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)
@@ -72,6 +73,7 @@ func TestAnOpenPageReadsOnlyNewRecords(t *testing.T) {
 	check("after the topic was created again", 0, 0)
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestLittleIsReadOfAnApplicationsStatusTopic(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

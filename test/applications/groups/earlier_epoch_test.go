@@ -15,6 +15,8 @@ import (
 )
 
 // A commit that is on its way while another member joins carries the previous epoch (KIP-1251).
+//
+//tier:release runs a cluster for a rarer case
 func TestACommitWithThePreviousEpochIsAcceptedForAKeptPartition(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With("group.consumer.heartbeat.interval.ms=100", "group.consumer.min.heartbeat.interval.ms=100"))

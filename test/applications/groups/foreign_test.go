@@ -16,6 +16,8 @@ import (
 // TestForeignBytesInTheOffsetsTopicAreSkipped writes to __consumer_offsets what
 // no coordinator knows: when the broker starts again it says so, and serves the
 // rest.
+//
+//tier:release runs a cluster for a rarer case
 func TestForeignBytesInTheOffsetsTopicAreSkipped(t *testing.T) {
 	b := real.Barnabas(t, 1, "offsets.topic.num.partitions=1")
 	topic := raw.NewTopic(t, b.Addr, 2)

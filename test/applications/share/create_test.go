@@ -80,6 +80,8 @@ func TestAQueueIsReadCommittedUnlessItHasChosenOtherwise(t *testing.T) {
 }
 
 // One broker is too few for the topic of the groups, as while a cluster starts for the first time.
+//
+//tier:release runs a cluster for a rarer case
 func TestCreateNeedsNoCoordinator(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With("offsets.topic.replication.factor=3"))

@@ -66,6 +66,7 @@ func TestCreateRejectsADelayThatLosesJobs(t *testing.T) {
 }
 
 //problem:causes share-delay-exceeds-retention it is one step in the life of a queue with a delay
+//tier:release runs a cluster to check a report
 func TestAQueueThatWaitsIsHealthyUntilItsJobsAreDue(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...))
@@ -103,6 +104,8 @@ func TestAQueueThatWaitsIsHealthyUntilItsJobsAreDue(t *testing.T) {
 }
 
 // Each member leaves long before the delay has passed, and the partition would close with it.
+//
+//tier:release runs a cluster for a rarer case
 func TestBriefWorkersGetAJobFromTheFuture(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...))
@@ -124,6 +127,7 @@ func TestBriefWorkersGetAJobFromTheFuture(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestARestoreAndAFailoverKeepTheDelay(t *testing.T) {
 	t.Parallel()
 	store := []string{"backup.storage.root=" + t.TempDir(), "backup.encryption.secret=0123456789abcdef"}

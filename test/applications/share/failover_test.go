@@ -172,6 +172,7 @@ func TestShareGroupsAreOffUnlessListed(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestGroupConfigAppliesToAConsumerGroup(t *testing.T) {
 	t.Parallel()
 	addr := barnabastest.Start(t, barnabastest.WithProperty("group.coordinator.rebalance.protocols", "classic,consumer")).Addrs()[0]

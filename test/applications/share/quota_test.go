@@ -18,6 +18,8 @@ import (
 )
 
 // Brokers and clients are all anonymous. At a byte a second, a throttle shows what was charged to that user.
+//
+//tier:release runs a cluster for a rarer case
 func TestDeadLettersAreNotChargedToAQuota(t *testing.T) {
 	t.Parallel()
 	c := barnabastest.Start(t, barnabastest.WithBrokers(2), barnabastest.WithTopic("jobs", 2), barnabastest.WithProperty("num.partitions", "1"),

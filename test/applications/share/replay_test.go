@@ -234,6 +234,7 @@ func TestInterruptedAndConcurrentReplaysSendNoLetterTwice(t *testing.T) {
 	fixture.Equal(t, c.Read("jobs", 0), "0:=a", "1:=b", "2:=c")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestADeniedReplayDoesNotRetry(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 1, fixture.With("offsets.topic.num.partitions=2"))
@@ -253,6 +254,7 @@ func TestADeniedReplayDoesNotRetry(t *testing.T) {
 	ann.Await("share-groups replay workers", "no dead letters to replay")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAJobThatFitsOnlyWithCompressionIsReplayed(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...))

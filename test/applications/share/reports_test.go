@@ -52,6 +52,7 @@ func TestDroppedJobsAreReported(t *testing.T) {
 	c.Await("share-groups describe safe", "Waiting: 0.", "Dropped: 5.")
 }
 
+//tier:release runs a cluster to check a report
 func TestWhyNamesLocksThatExpire(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...))
@@ -89,6 +90,7 @@ func TestDeletedJobsAreReportedWithoutAWorker(t *testing.T) {
 	c.AwaitGone("status --output json", "share-records-dropped")
 }
 
+//tier:release runs a cluster to check a report
 func TestTheMarkerOfAFinishedJobIsNoDroppedJob(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...), fixture.With("transaction.state.log.num.partitions=1"))
@@ -115,6 +117,7 @@ func TestTheMarkerOfAFinishedJobIsNoDroppedJob(t *testing.T) {
 	c.Await("share-groups describe early", "Waiting: 0.", "Dropped: 0.")
 }
 
+//tier:release runs a cluster to check a report
 func TestOnlyJobsThatWaitCountAsLagInSeconds(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...))
@@ -145,6 +148,7 @@ func TestOnlyJobsThatWaitCountAsLagInSeconds(t *testing.T) {
 	awaitWaiting(true)
 }
 
+//tier:release runs a cluster to check a report
 func TestALetterWithoutACopyIsADropAndTheGroupOfReplaysIsExplained(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(quickLocks...))

@@ -19,6 +19,8 @@ import (
 // TestForeignBytesInTheTransactionTopicAreSkipped writes to __transaction_state
 // what no coordinator knows: when the broker starts again it says so, and the
 // transaction that was open is ended.
+//
+//tier:release runs a cluster for a rarer case
 func TestForeignBytesInTheTransactionTopicAreSkipped(t *testing.T) {
 	b := real.Barnabas(t, 1, "transaction.state.log.num.partitions=1")
 	raw.TransactionsCoordinated(t, b.Addr, "mine")

@@ -113,6 +113,7 @@ func TestRemovalsThatWouldLoseReplicasAreRejected(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestCancelKeepsTheOperatorsThrottlesAndLiftsTheCordon(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
@@ -141,6 +142,7 @@ func TestCancelKeepsTheOperatorsThrottlesAndLiftsTheCordon(t *testing.T) {
 	untilThrottles(c, theirs, "t")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestACordonedDirectoryGetsNoLogsAndIsEmptied(t *testing.T) {
 	t.Parallel()
 	old, other := filepath.Join(t.TempDir(), "old"), filepath.Join(t.TempDir(), "other")
@@ -177,6 +179,7 @@ func TestTheBrokerWithTheEmbeddedZooKeeperIsNotSafeToTurnOff(t *testing.T) {
 	c.Exits(1, "decommission --broker 11 --execute", "never existed; the running brokers are [1 2]")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAnInternalTopicGetsAnotherReplica(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "offsets.topic.num.partitions=2", "offsets.topic.replication.factor=1")

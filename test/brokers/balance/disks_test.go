@@ -38,6 +38,7 @@ func cordon(c *fixture.Cluster, id int32, firstDir string) {
 	})
 }
 
+//tier:release runs a cluster for a rarer case
 func TestARebalanceFailsUntilACordonedDirectoryIsEmpty(t *testing.T) {
 	t.Parallel()
 	old, disk := smallDisk(t), smallDisk(t)
@@ -66,6 +67,7 @@ func TestARebalanceFailsUntilACordonedDirectoryIsEmpty(t *testing.T) {
 	wantLogs(t, c.Node(2).Dir, 4)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAFullDiskIsRelievedOnlyOnce(t *testing.T) {
 	t.Parallel()
 	c, disk := newCluster(t, 0), smallDisk(t)

@@ -78,6 +78,8 @@ func TestTheReplicasOfAFailedDiskAreRebuilt(t *testing.T) {
 }
 
 // With min.insync.replicas=3, a replica that leaves the ISR would normally stay eligible to lead.
+//
+//tier:release runs a cluster for a rarer case
 func TestWithoutASpareBrokerReplicasAreRebuiltOnTheOtherDisk(t *testing.T) {
 	t.Parallel()
 	c, bad := withFailedDisk(t, []int32{3, 1, 2}, "3")

@@ -43,6 +43,8 @@ func smallDisk(t *testing.T) string {
 }
 
 // Broker 1 has two log directories on a disk that is 64% full, and broker 2 has 36 MB.
+//
+//tier:release runs a cluster for a rarer case
 func TestMovesDoNotFillADisk(t *testing.T) {
 	t.Parallel()
 	c, disk := newCluster(t, 0), smallDisk(t)
@@ -67,6 +69,7 @@ func TestMovesDoNotFillADisk(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestADeletionDoesNotWaitForAMove(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
@@ -84,6 +87,7 @@ func TestADeletionDoesNotWaitForAMove(t *testing.T) {
 	fillTopic(c, "t", 1, []int32{1}, 1000, nil)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAManualReassignmentWarnsOfTheAutomaticMode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "balance.auto.enable=true")
@@ -98,6 +102,7 @@ func TestAManualReassignmentWarnsOfTheAutomaticMode(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestDecommissionRightAfterACrashWaitsForTheElection(t *testing.T) {
 	for name, victim := range map[string]int{"the controller": 1, "another broker": 2} {
 		t.Run(name, func(t *testing.T) {

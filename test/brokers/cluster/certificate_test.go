@@ -17,6 +17,8 @@ import (
 )
 
 // Broker 1 is the controller, and its certificate has expired when the others start.
+//
+//tier:release runs a cluster for a rarer case
 func TestOnlyTheBrokerWithAnExpiredCertificateDropsOut(t *testing.T) {
 	t.Parallel()
 	for _, clientAuth := range []string{"none", "required"} {

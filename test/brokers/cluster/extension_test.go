@@ -52,6 +52,8 @@ func wishDeleted(t *testing.T, zk *zookeeper.Client, name string) {
 
 // A topic with a replica on a dead broker is deleted once every registered
 // broker has said that it is Barnabas, and not before (case 19).
+//
+//tier:release runs a cluster for a rarer case
 func TestADeadBrokerStopsADeletionOnlyWhileKafkaIsThere(t *testing.T) {
 	server := real.ZooKeeper(t)
 	ibp := "inter.broker.protocol.version=3.9"

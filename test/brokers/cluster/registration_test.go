@@ -189,6 +189,8 @@ func TestStoppedPastTheSessionTimeoutRegistersAgain(t *testing.T) {
 
 // TestRegistrationDeletedByHandComesBack: Apache Kafka stays unregistered
 // (KAFKA-14845, case 16).
+//
+//tier:release runs a cluster for a rarer case
 func TestRegistrationDeletedByHandComesBack(t *testing.T) {
 	onBoth(t, func(t *testing.T, broker *real.BarnabasBroker, zkAddr string) {
 		zk := connect(t, zkAddr)
@@ -207,6 +209,8 @@ func TestRegistrationDeletedByHandComesBack(t *testing.T) {
 
 // TestControllerNodeDeletedByHand: the next epoch, in the node's own data too
 // (case 17).
+//
+//tier:release runs a cluster for a rarer case
 func TestControllerNodeDeletedByHand(t *testing.T) {
 	onBoth(t, func(t *testing.T, broker *real.BarnabasBroker, zkAddr string) {
 		zk := connect(t, zkAddr)
@@ -437,6 +441,8 @@ func TestBrokersStopWithoutZooKeeper(t *testing.T) {
 }
 
 // TestStoppedWhileStarting: it was asked to, so nothing failed.
+//
+//tier:release runs a cluster for a rarer case
 func TestStoppedWhileStarting(t *testing.T) {
 	broker := start(t, t.TempDir(), "zookeeper.connect=127.0.0.1:"+real.FreePort(t))
 	broker.UntilRunning(30*time.Second, "says that ZooKeeper is absent", func() bool { return strings.Contains(broker.Output(), "ZooKeeper is unreachable") })

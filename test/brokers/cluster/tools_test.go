@@ -141,6 +141,8 @@ func (w *toolWorld) config(broker int, kind kmsg.ConfigResourceType, name, key, 
 
 // What tools do to the znodes of a cluster of three brokers works as with Kafka
 // (cases 17 to 19).
+//
+//tier:release runs a cluster for a rarer case
 func TestToolsThatWriteZnodes(t *testing.T) {
 	w := newToolWorld(t)
 	for _, tool := range []struct {

@@ -74,6 +74,7 @@ func startFreezable(t *testing.T, moreDirs ...string) (b *broker.Broker, disk *f
 	return b, disk, thaw
 }
 
+//tier:release loads a broker to its limits
 func TestAStalledDiskTakesABoundedNumberOfThreads(t *testing.T) {
 	const producers, limit = 90, 64
 	b, disk, thaw := startFreezable(t)
@@ -142,6 +143,7 @@ func TestAStalledCommitDelaysNoOtherGroupsHeartbeats(t *testing.T) {
 	}
 }
 
+//tier:release loads a broker to its limits
 func TestAStalledDiskLeavesRequestMemoryToTheOthers(t *testing.T) {
 	b, disk, thaw := startFreezable(t, t.TempDir())
 	addr := b.Info().Listeners[0].Address()

@@ -21,6 +21,8 @@ import (
 
 // The slow producers have sent such a request quickly before. They send over twice the budget,
 // and finish only after new producers have been served.
+//
+//tier:release loads a broker to its limits
 func TestSlowProducersLeaveMemoryToTheOthers(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, "queued.max.request.bytes=16000000", "socket.request.max.bytes=8000000")

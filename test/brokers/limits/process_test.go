@@ -127,6 +127,7 @@ func produceAtOnce(t *testing.T, addr string, n int, r *kmsg.ProduceRequest) {
 	done.Wait()
 }
 
+//tier:release loads a broker to its limits
 func TestManyLargeRequestsStayWithinTheMemoryLimit(t *testing.T) {
 	b := startUnder(t, "export GOMEMLIMIT=128MiB")
 	topic := raw.NewTopic(t, b.Addr, 1)
@@ -228,6 +229,7 @@ func TestSlowOldConsumersStayWithinTheMemoryLimit(t *testing.T) {
 	checkPeakMemory(t, b, 128)
 }
 
+//tier:release loads a broker to its limits
 func TestHighlyCompressedBatchesStayWithinTheMemoryLimit(t *testing.T) {
 	b := startUnder(t, "export GOMEMLIMIT=256MiB", "message.max.bytes=4000000")
 	topic := raw.NewTopic(t, b.Addr, 1)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestAFailingAutomaticCreationIsExplainedWithoutAFlood(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, "default.replication.factor=3", "offsets.topic.replication.factor=3")

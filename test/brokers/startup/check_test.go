@@ -80,6 +80,7 @@ func TestImportNeedsTheKeyStore(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestCheckConfigInspectsAKafkaCluster(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestImportFindsNodesThatWouldRejectEachOther(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

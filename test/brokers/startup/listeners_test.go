@@ -76,6 +76,7 @@ func TestListenersAndCredentialsChangeAtRuntimeAndSurviveARestart(t *testing.T) 
 	s.start("server.properties --override password.encoder.secret=other")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestClusterFollowsABrokerToAnotherPort(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -30,6 +30,7 @@ func TestTwoNodesServeAfterACleanStopOfAllThree(t *testing.T) {
 	l.verify()
 }
 
+//tier:release runs a cluster for a rarer case
 func TestTopicsCommandShowsEligibleReplicas(t *testing.T) {
 	t.Parallel()
 	// Each page of DescribeTopicPartitions has one partition.

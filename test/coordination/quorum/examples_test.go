@@ -182,6 +182,7 @@ func TestRunClusterNeverOpensZooKeepersUsualPort(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestRunClusterSaysWhenItFindsOldData(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
@@ -199,6 +200,7 @@ func TestRunClusterSaysWhenItFindsOldData(t *testing.T) {
 	contains(t, runCluster(), "continuing with the topics in "+data)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestStatusAndDecommissionKnowTheVoters(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3)
@@ -214,6 +216,7 @@ func TestStatusAndDecommissionKnowTheVoters(t *testing.T) {
 	contains(t, fail(t, "decommission --broker 3 --execute"), "bootstrap-server")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestWebUIShowsTheVoters(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3)

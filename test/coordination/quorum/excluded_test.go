@@ -41,6 +41,8 @@ func concatenate(t *testing.T, paths ...string) string {
 // Nodes 2 and 3 restart, and then reject the certificate of node 1, which has led everything meanwhile.
 // In make test-release it has expired. Otherwise its authority is no longer trusted, which needs no wait.
 // Without client authentication node 1 would still reach the quorum, and be an ordinary suspect.
+//
+//tier:release runs a cluster for a rarer case
 func TestClientsLeaveANodeWhoseCertificateTheOthersReject(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3, append([]string{"ssl.client.auth=required"}, quick...)...)

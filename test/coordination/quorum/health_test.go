@@ -72,6 +72,7 @@ func (l *load) awaitExclusion(n *node) {
 	l.t.Logf("node %d left the ISRs after %v", n.ID, time.Since(began).Round(100*time.Millisecond))
 }
 
+//tier:release runs a cluster for a rarer case
 func TestPartialNetworkFaultsStopNoWrites(t *testing.T) {
 	t.Parallel()
 	lan := newNetwork(t, "bl", "198.51.100.", append([]string{"min.insync.replicas=2"}, detectorOnly...)...)
@@ -108,6 +109,7 @@ func TestPartialNetworkFaultsStopNoWrites(t *testing.T) {
 	l.verify()
 }
 
+//tier:release runs a cluster for a rarer case
 func TestControllerOnlyVoterIsAWitness(t *testing.T) {
 	t.Parallel()
 	for name, signal := range map[string]syscall.Signal{"killed": syscall.SIGKILL, "frozen": syscall.SIGSTOP} {
@@ -126,6 +128,7 @@ func TestControllerOnlyVoterIsAWitness(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestBrokerLeavesAFrozenVoterLongBeforeItsSessionEnds(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 4, detectorOnly...)

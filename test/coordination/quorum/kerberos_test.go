@@ -48,6 +48,7 @@ func (q kerberosQuorum) failOver(t *testing.T) *fixture.Node {
 	return leader
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAFailoverNeedsNoKDC(t *testing.T) {
 	q := startKerberosQuorum(t)
 	q.kdc.Kill()
@@ -58,6 +59,7 @@ func TestAFailoverNeedsNoKDC(t *testing.T) {
 	killed.UntilRunning(time.Minute, "the cause", func() bool { return strings.Contains(killed.Output(), "Kerberos login failed") })
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAFailoverReplacesTicketsAfterAChangeOfKeys(t *testing.T) {
 	q := startKerberosQuorum(t)
 	fixture.Check(t, os.Rename(q.kdc.Keytab(t, "kafka/localhost"), q.keytab))

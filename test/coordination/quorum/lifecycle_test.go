@@ -174,6 +174,7 @@ func TestReleasedNodeGrowsToThree(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestSeparateRolesAndChangesOfVoters(t *testing.T) {
 	t.Parallel()
 	voters := real.NewQuorum(t, 3)
@@ -226,6 +227,7 @@ func TestSeparateRolesAndChangesOfVoters(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestBrokersJoinASoleVoter(t *testing.T) {
 	t.Parallel()
 	first, second := real.NewQuorum(t, 1)[0], real.NewQuorumNode(t, 2, "127.0.0.1")

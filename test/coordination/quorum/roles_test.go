@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestEveryBrokerCreatesTopicsWithTheDefaultsOfTheVoter(t *testing.T) {
 	t.Parallel()
 	voter := real.NewQuorum(t, 1, "num.partitions=5", "default.replication.factor=2", "delete.topic.enable=false")[0]
@@ -67,6 +68,8 @@ func TestEveryBrokerCreatesTopicsWithTheDefaultsOfTheVoter(t *testing.T) {
 }
 
 // The pods of a StatefulSet share their roles and their voter list.
+//
+//tier:release runs a cluster for a rarer case
 func TestNodesBeyondTheVoterListAreReadyBrokers(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3)

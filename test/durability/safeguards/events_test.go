@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//tier:release runs a cluster to check a report
 func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, "replica.lag.time.max.ms=2000", "zookeeper.session.timeout.ms=40000")
@@ -65,6 +66,7 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, "log.retention.by.arrival.enable=false") // so that timestamps alone decide
@@ -98,6 +100,8 @@ func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 }
 
 // The files are as new as those of a replica that has just moved.
+//
+//tier:release runs a cluster to check a report
 func TestWhyNamesOldRecordsThatStayBecauseTheirFilesAreNew(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)
@@ -113,6 +117,7 @@ func TestWhyNamesOldRecordsThatStayBecauseTheirFilesAreNew(t *testing.T) {
 	c.Await("why orders", "waits for nothing")
 }
 
+//tier:release runs a cluster to check a report
 func TestLogTellsWhyAGroupRebalanced(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestFollowerRejoinsALeaderThatKeepsNoEpochs(t *testing.T) {
 	t.Parallel()
 	properties := []string{"inter.broker.protocol.version=2.8", "log.message.format.version=0.10.2"}

@@ -95,6 +95,7 @@ func TestTruncatedRecordsCanBeReadAndRestored(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestOtherBrokersStartBesideSetAsideFiles(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "inter.broker.protocol.version=2.8")

@@ -96,6 +96,7 @@ func runFiltered(t *testing.T, dir string, action uint32, calls ...uint32) strin
 	return b.Output()
 }
 
+//tier:release runs a cluster for a rarer case
 func TestOptionalSystemCallsMayBeUnavailable(t *testing.T) {
 	t.Parallel()
 	for _, errno := range []unix.Errno{unix.EINVAL, unix.EPERM, unix.EACCES} {

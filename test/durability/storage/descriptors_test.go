@@ -24,6 +24,8 @@ import (
 // A broker that may have 300 files open, with logs of many more files, meets
 // clients that open 1,000 connections to it and 1,000 to its ZooKeeper and keep
 // them: the others' work goes on, and when the crowd has gone anybody is served.
+//
+//tier:release runs a cluster for a rarer case
 func TestConnectionsWithoutEndLeaveTheLogsTheirDescriptors(t *testing.T) {
 	const limit, crowd, partitions = 300, 1000, 80
 	script := filepath.Join(t.TempDir(), "barnabas")

@@ -132,6 +132,7 @@ func stopCleanly(t *testing.T, n *fixture.Node) {
 	fixture.Check(t, err)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestABrokerWorksOnTheDataOfItsImage(t *testing.T) {
 	image := mountNew(t, "tmpfs", "size=512m", "tmpfs")
 	c := fixture.New(t, 1)
@@ -155,6 +156,7 @@ func TestABrokerWorksOnTheDataOfItsImage(t *testing.T) {
 	stopCleanly(t, n)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestABrokerOutlastsANeighborThatUsesUpTheInodes(t *testing.T) {
 	disk := mountNew(t, "tmpfs", "size=512m,nr_inodes=1000", "tmpfs")
 	c := fixture.New(t, 1, fixture.With("replica.high.watermark.checkpoint.interval.ms=100", "log.flush.interval.ms=100"))

@@ -15,6 +15,8 @@ import (
 
 // The way back to Apache Kafka 2.8 is open, too, when the log of a topic that was
 // deleted and made again was set aside.
+//
+//tier:release runs a cluster for a rarer case
 func TestKafkaStartsBesideALogThatWasSetAside(t *testing.T) {
 	w := newWorld(t)
 	c, err := config.NewBroker(map[string]string{"broker.id": "1"})

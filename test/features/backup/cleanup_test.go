@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestCopyOfACompactedTopicShrinks(t *testing.T) {
 	c, b, root := single(t, "backup.max.lag.ms=1000", "backup.retention.ms=1000")
 	c.Run("topics create --topic t --config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0")

@@ -106,6 +106,7 @@ func TestStoreThatGoesBackInTime(t *testing.T) {
 	fixture.Equal(t, c.Read("restored", 0), "0:a=1", "1:b=2", "2:c=3")
 }
 
+//tier:release runs a cluster to check a report
 func TestCheckConfigWarnsOfAnUnsuitableDirectory(t *testing.T) {
 	dir := t.TempDir()
 	file := fixture.PropertiesFile(t, secret, "log.dirs="+dir, "backup.storage.root="+dir+"/backup", "keeper.dir="+t.TempDir(),

@@ -36,6 +36,7 @@ func TestResumingKeepsTheRetentionThatTheOperatorChose(t *testing.T) {
 	c.Succeeds("topics describe --topic validated", "retention.ms=3600000")
 }
 
+//tier:release runs a cluster to check a report
 func TestTheBackupOfAnAbandonedDrillShowsItsOrigin(t *testing.T) {
 	c, _, root := single(t, "log.retention.ms=3600000")
 	c.CreateTopic("t", 1)

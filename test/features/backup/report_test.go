@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release runs a cluster to check a report
 func TestARestoreNamesWhatApplicationsMustKnow(t *testing.T) {
 	c, _, root := single(t)
 	c.CreateTopic("credit", 1)
@@ -88,6 +89,7 @@ func TestDeniedObjectsAreAProblemAndARestoreCanPassThem(t *testing.T) {
 	fixture.Equal(t, c.Read("whole", 0), "0:a=archived", "1:b=recent")
 }
 
+//tier:release runs a cluster to check a report
 func TestADryRunAndARestoreAgreeAndNameTheQueues(t *testing.T) {
 	c, _, root := single(t, "backup.max.lag.ms=3600000")
 	for _, topic := range []string{"jobs", "scratch"} {

@@ -10,6 +10,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestBackupOnTheS3ServersOfOtherVendors(t *testing.T) {
 	t.Parallel()
 	server := real.StartS3(t)

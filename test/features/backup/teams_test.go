@@ -8,6 +8,7 @@ import (
 	"barnabas/test/support/fixture"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestTeamsSurviveARestoreOntoFewerBrokers(t *testing.T) {
 	old, b, root := single(t)
 	old.CreateTopic("shop.old", 3) // beyond the limits that follow

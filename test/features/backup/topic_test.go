@@ -122,6 +122,7 @@ func TestBackupThatNeverWorkedIsNotHealthy(t *testing.T) {
 	c.Fails("backup status", "typo")
 }
 
+//tier:release runs a cluster to check a report
 func TestAFirstBackupSucceedsWithWhatTheMessagesSay(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t, small()...)
@@ -224,6 +225,7 @@ func TestRestoreStopsAtACorruptObjectAndSurvivesACrash(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestARestoreSaysThatADeletionIsPending(t *testing.T) {
 	// A topic without an id waits for its dead broker, so its deletion stays pending.
 	c, _, _ := single(t, "inter.broker.protocol.version=2.7")

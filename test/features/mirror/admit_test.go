@@ -119,6 +119,7 @@ func TestALinkGivesNoRecordAnothersSchema(t *testing.T) {
 	copied.Succeeds("mirror update l --topics orders,invoices")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestTheCommandsOptionsWorkWithThePreviousRelease(t *testing.T) {
 	t.Parallel()
 	from, _ := single(t)

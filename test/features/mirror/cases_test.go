@@ -204,6 +204,7 @@ func missedTombstonesStopThePartition(name string, from, to fixture.User) {
 	})
 }
 
+//tier:release runs a cluster for a rarer case
 func TestOffsetsThatExceedOneCommandFollow(t *testing.T) {
 	t.Parallel()
 	const partitions, limit = 8, "offset.metadata.max.bytes=30000"

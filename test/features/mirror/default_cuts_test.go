@@ -48,6 +48,7 @@ func failOverAtRandom(t *testing.T) {
 	isExact(t, b, standby)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestDefaultLinksInAChainCopyGroupOffsets(t *testing.T) {
 	t.Parallel()
 	first, _ := single(t)
@@ -94,6 +95,7 @@ func TestADefaultLinkWithoutAPointFailsOverWithItsSafeOffsets(t *testing.T) {
 	standby.AwaitCommitted("g", "t", 1)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestALinkWhoseUserMayNotAskForCutsWorksWithoutThem(t *testing.T) {
 	t.Parallel()
 	from, login := loginSource(t, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")

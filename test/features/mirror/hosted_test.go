@@ -39,6 +39,7 @@ func settings(text string) map[string]string {
 	return all
 }
 
+//tier:release runs a cluster for a rarer case
 func TestFromHostedSources(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
@@ -115,6 +116,7 @@ func withAWSKeys(_ testing.TB, n *fixture.Node) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestFromMSKWithIAM(t *testing.T) {
 	t.Parallel()
 	from, source := single(t)

@@ -20,6 +20,7 @@ type pair struct {
 	keeper   string // the destination's
 }
 
+//tier:release runs a cluster for a rarer case
 func TestWhatDeletedTopicsLeaveBehind(t *testing.T) {
 	t.Parallel()
 	from, _ := single(t, authorizer...)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//tier:release runs a cluster to check a report
 func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 	t.Parallel()
 	secured := func() (c fixture.User, addr string) {
@@ -73,6 +74,7 @@ func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 	fixture.Lacks(t, to.Succeeds("mirror delete --name t"), "keeps the source's credentials")
 }
 
+//tier:release runs a cluster to check a report
 func TestASourceThatIsLostDuringASyncLeavesTrueFindings(t *testing.T) {
 	t.Parallel()
 	from, source := single(t)

@@ -67,6 +67,8 @@ func TestTheRecoveryPointGoesOnThroughOrdinaryWork(t *testing.T) {
 }
 
 // The sessions outlast the test, so the crashed nodes stay registered.
+//
+//tier:release runs a cluster for a rarer case
 func TestRecoveryPointsGoOnWithoutACrashedNode(t *testing.T) {
 	t.Parallel()
 	const longSession = "zookeeper.session.timeout.ms=600000"
@@ -102,6 +104,7 @@ func TestRecoveryPointsGoOnWithoutACrashedNode(t *testing.T) {
 	standby.AwaitLiveBrokers(3)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestCommandsLeaveAHungController(t *testing.T) {
 	t.Parallel()
 	cluster, nodes := three(t, "backup.storage.root="+t.TempDir(), "backup.encryption.secret=0123456789abcdef")

@@ -164,6 +164,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 	to.Succeeds(create+" --name second --topics other,t{1,2}", "link n mirrors it")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestRateLimit(t *testing.T) {
 	t.Parallel()
 	from, _ := single(t)

@@ -50,6 +50,7 @@ func runSteps(c fixture.User, text string) (saved string) {
 	return saved
 }
 
+//tier:release runs a cluster for a rarer case
 func TestThePrintedStepsOfAFailbackRemoveTheDifferences(t *testing.T) {
 	t.Parallel()
 	primary, _ := single(t, authorizer...)

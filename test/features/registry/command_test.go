@@ -72,6 +72,7 @@ func TestCommand(t *testing.T) {
 	schemas(t, "list --bootstrap-server "+barnabastest.Start(t).Addrs()[0], false, "schema.registry.listen")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestConsoleWarnsOnceOfRecordsWithoutASchemaID(t *testing.T) {
 	t.Parallel()
 	c, a := start(t, barnabastest.WithTopic("t", 1))
@@ -147,6 +148,7 @@ func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestCommandsRegisterLocalImportsFirst(t *testing.T) {
 	t.Parallel()
 	c, a := start(t)

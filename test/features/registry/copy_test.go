@@ -164,6 +164,7 @@ func frozen(t *testing.T, registry string, ignoresOffset bool) string {
 	return server.URL
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestCopyOfAFrozenRegistryIsWholeAndWritable(t *testing.T) {
 	t.Parallel()
 	_, source := start(t)

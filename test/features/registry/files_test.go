@@ -106,6 +106,7 @@ func (m team) writesNothing(f func()) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestCheckComparesEditedImportsAndWritesNothing(t *testing.T) {
 	t.Parallel()
 	c, a := start(t)
@@ -156,6 +157,7 @@ func TestCheckComparesEditedImportsAndWritesNothing(t *testing.T) {
 	m.schemas("register", "p", "protobuf/shop/order.proto", false, "misspelled.proto: no such file")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestFilesOfOneNameInNeighboringDirectoriesGetASubjectEachIfTheyConflict(t *testing.T) {
 	t.Parallel()
 	c, a := start(t)
@@ -192,6 +194,7 @@ func TestFilesOfOneNameInNeighboringDirectoriesGetASubjectEachIfTheyConflict(t *
 	m.schemas("check", "users", "json/users/user.json", true, "the import path is searched first")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestRecordsPassBetweenTheCommandsAndPython(t *testing.T) {
 	t.Parallel()
 	const order = `{"count":1,"id":"x","line":{"id":7,"count":2},"total":{"unit":"EUR"}}`

@@ -46,6 +46,7 @@ func TestMirroredRegistryIsReadOnlyAndSkipsIDsAfterFailover(t *testing.T) {
 		POST /subjects/e/versions {"schema":<a>} => {"id":1}`)
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestALinkKnowsOfCopiedSchemas(t *testing.T) {
 	t.Parallel()
 	source, primary := start(t)

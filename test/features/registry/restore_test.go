@@ -72,6 +72,7 @@ func TestRestoredTopicBringsItsSchemas(t *testing.T) {
 	})
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestRestoreSaysThatAnotherClustersBackupHasNoSchemas(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

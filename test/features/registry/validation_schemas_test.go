@@ -91,6 +91,7 @@ func TestADeferredBatchThatIsStoredWithoutACheckHoldsNoOtherBack(t *testing.T) {
 	must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: "hooks", Value: []byte(`"a"`)}).FirstErr())
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestApplyWarnsOfAMissingSchemaUnlessItRegistersOne(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.WithRegistry(), fixture.With("schema.validation.enable=true"))
@@ -112,6 +113,7 @@ schemas:
 	fixture.Lacks(t, c.Succeeds("apply "+file), "Warning")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestInvalidLinesAreNamedAmongMany(t *testing.T) {
 	t.Parallel()
 	proxy := "127.0.0.1:" + real.FreePort(t)

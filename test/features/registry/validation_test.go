@@ -52,6 +52,7 @@ func expectVerdict(t *testing.T, u fixture.User, topic, value string, want error
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestClientsGetTheirVerdictsOnTheClusterOfInitWithANodeDown(t *testing.T) {
 	t.Parallel()
 	proxy := "127.0.0.1:" + real.FreePort(t)

@@ -78,6 +78,7 @@ func together(t *testing.T, tests map[string]func(*testing.T)) {
 	running.Wait()
 }
 
+//tier:release runs a cluster for a rarer case
 func TestTopicsWithoutALeaderDoNotStopTheProxy(t *testing.T) {
 	t.Parallel()
 	c := fixture.StartOn(t, fixture.Standalone, 3, fixture.With(real.PatientPeers))
@@ -107,6 +108,7 @@ func TestTopicsWithoutALeaderDoNotStopTheProxy(t *testing.T) {
 	together(t, tests)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAThrottledUserDoesNotStopTheProxy(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 1)

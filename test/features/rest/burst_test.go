@@ -48,6 +48,7 @@ func expectRecords(t *testing.T, u fixture.User, topic string, want int) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAFullProxy(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

@@ -151,6 +151,7 @@ func TestRequestsToOneProxy(t *testing.T) {
 	})
 }
 
+//tier:release runs a cluster for a rarer case
 func TestAStandbysTopicGets503UntilItIsPromoted(t *testing.T) {
 	t.Parallel()
 	address := "127.0.0.1:" + real.FreePort(t)

@@ -89,6 +89,7 @@ func TestACopyThatStartsBeforeTheOriginalChangesNoStore(t *testing.T) {
 	goesOn(other, 3)
 }
 
+//tier:release runs a cluster for a rarer case
 func TestBrokersThatAreReplacedOneByOneNeedNoOperator(t *testing.T) {
 	t.Parallel()
 	properties := []string{"rsm.config.storage.root=" + t.TempDir(), "zookeeper.connect=" + real.StartKeeper(t).Addr,

@@ -9,6 +9,7 @@ import (
 	"barnabas/test/support/fixture"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestAMirroredTopicIsTieredAndFollowsItsSource(t *testing.T) {
 	t.Parallel()
 	primary := start(t, 1, "remote.log.storage.system.enable=false")

@@ -17,6 +17,8 @@ import (
 )
 
 // A segment holds one batch, so each record and each marker is a download of its own.
+//
+//tier:release runs a cluster for a rarer case
 func TestAnOldConsumerGetsNoEmptyPartitionOfRemoteRecords(t *testing.T) {
 	const transactions = 3
 	server := start(t, 1, "rsm.config.storage.root="+t.TempDir(),

@@ -208,6 +208,7 @@ func TestARestoredDiskKeepsWhatItAcknowledgedWithoutTheStore(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case
 func TestANewStoreIsMarkedOnceNoTopicIsTiered(t *testing.T) {
 	root := t.TempDir()
 	b := start(t, 1, "rsm.config.storage.root="+root)

@@ -15,6 +15,8 @@ import (
 )
 
 // KAFKA-20609
+//
+//tier:release runs a cluster for a rarer case
 func TestAFutureTimestampKeepsNoLocalSegment(t *testing.T) {
 	t.Parallel()
 	b := start(t, 1, "rsm.config.storage.root="+t.TempDir())

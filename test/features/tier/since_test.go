@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestASearchForRecentRecordsDownloadsNothing(t *testing.T) {
 	t.Parallel()
 	b := start(t, 1, "rsm.config.storage.root="+t.TempDir())

@@ -169,6 +169,7 @@ func manyTopics(prefix string, n int) string {
 	return text.String()
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestKilledAndConcurrentRunsComplete(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(withACLs...), fixture.With(shareGroups))

@@ -55,6 +55,7 @@ func TestAnEmptyClusterGetsTheSameExport(t *testing.T) {
 	fixture.Contains(t, target.Run("apply "+file(t, exported)), "money: inherited", "1 change made")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestTheExportOfAnAmbiguousSchemaThatChecksPayloadsCanBeApplied(t *testing.T) {
 	t.Parallel()
 	start := func() *fixture.Cluster {
@@ -75,6 +76,7 @@ func TestTheExportOfAnAmbiguousSchemaThatChecksPayloadsCanBeApplied(t *testing.T
 	fixture.Equal(t, []string{target.Await("export", "schema.validation.level")}, exported)
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestUnevenReplicasSurviveAnExport(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 2)

@@ -66,6 +66,7 @@ schemas:
 	hook.Fails("schemas register hooks-value --type JSON -f "+file(t, "{}"), "needs AlterConfigs on that topic")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestPoliciesAndModesSurviveAnExport(t *testing.T) {
 	t.Parallel()
 	const (
@@ -91,6 +92,7 @@ schemas:
 	source.Succeeds("apply "+file(t, "schemas: ["+next+", mode: READWRITE}]"), "2 changes made")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestAnUncheckedVersionKeepsTheOtherSettingsOfItsSubject(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.WithRegistry())

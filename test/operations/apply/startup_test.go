@@ -82,6 +82,7 @@ users:
 	fixture.Contains(t, stdout+stderr, path+":4")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestStartupWaitsForTheBrokersThatATopicNeeds(t *testing.T) {
 	t.Parallel()
 	c := fixture.New(t, 2)

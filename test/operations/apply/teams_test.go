@@ -238,6 +238,7 @@ func TestABrokerThatWouldIgnoreATeamGetsNone(t *testing.T) {
 	c.Fails("apply "+file(t, "teams: [{name: shop}]"), "0.13.0 or later on every broker", "Nothing was changed.")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestTopicsOfTheDefaultSizeAreSplitAmongRequests(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t, "num.partitions=4000")

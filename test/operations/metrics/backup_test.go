@@ -27,6 +27,7 @@ func backupMetrics(t *testing.T) (body string) {
 	return body
 }
 
+//tier:release runs a cluster to check a report
 func TestBackupThatNeverWorkedRaisesAnAlert(t *testing.T) {
 	b := startBroker(t, 1, backupSecret, "backup.max.lag.ms=1000", "backup.storage.root="+filepath.Join(t.TempDir(), "typo"))
 	p := startPrometheus(t, []string{b.http})

@@ -42,6 +42,7 @@ func TestDenialsAreCounted(t *testing.T) {
 
 // This broker runs in the test's process, where the race detector sees it.
 //
+//tier:release runs a cluster to check a report
 //race:both runs a broker in the test's process
 func TestScrapesRunAlongsideTrafficAndARestart(t *testing.T) {
 	endpoint := "127.0.0.1:" + real.FreePort(t)

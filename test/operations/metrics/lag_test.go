@@ -15,6 +15,8 @@ import (
 )
 
 // A group at each offset of a random log must lag exactly if a read_committed consumer would get a record.
+//
+//tier:release runs a cluster to check a report
 func TestOnlyRecordsThatConsumersGetCountAsLag(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))
 	started := time.Now()
@@ -67,6 +69,7 @@ func TestOnlyRecordsThatConsumersGetCountAsLag(t *testing.T) {
 	awaitValues(t, b.http, page{`barnabas_open_transaction_seconds{topic="orders"}`: 0})
 }
 
+//tier:release runs a cluster to check a report
 func TestAGroupThatLeavesBeforeItsFirstCommitHasALag(t *testing.T) {
 	b := startBroker(t, 1, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
 	u := fixture.UserOf(t, b.Addr)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//tier:release runs a cluster to check a report
 func TestAProducerIDCountsOnEachReplicaOfEachPartition(t *testing.T) {
 	const producerIDs = "kafka_server_replicamanager_produceridcount"
 	leader := startBroker(t, 1)

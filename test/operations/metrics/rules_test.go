@@ -266,6 +266,8 @@ func TestLagAlertsFireForOutagesAndNotForRoutineWork(t *testing.T) {
 }
 
 // Each topic has one group, whose lag in seconds is 0. The topic "markers" is idle, and ends in aborted records.
+//
+//tier:release runs a cluster to check a report
 func TestAHangingTransactionRaisesOneAlert(t *testing.T) {
 	const interval, hangsFor = 30, 15 * 60
 	r := recording{}
@@ -416,6 +418,8 @@ func TestUnavailablePartitionsAlertAfterAMinute(t *testing.T) {
 }
 
 // Kubernetes restarts a failing application after ever longer pauses, up to five minutes.
+//
+//tier:release runs a cluster to check a report
 func TestAClientInACrashLoopRaisesOneAlertUntilItIsRepaired(t *testing.T) {
 	const interval = 15
 	attempts := []int{20, 30, 50, 90, 170, 330, 630, 930}

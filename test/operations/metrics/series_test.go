@@ -210,6 +210,7 @@ func TestReadinessWaitsForTheISR(t *testing.T) {
 	awaitStatus(t, follower.http+"/healthz", http.StatusOK)
 }
 
+//tier:release runs a cluster to check a report
 func TestAStalledFollowerShowsAsASlowRequestAndAnISRShrink(t *testing.T) {
 	leader := startBroker(t, 1, "replica.lag.time.max.ms=2000", "slow.request.threshold.ms=200")
 	follower := startBroker(t, 2, "zookeeper.connect="+leader.Keeper, "zookeeper.session.timeout.ms=40000")
@@ -265,6 +266,7 @@ func delayMetrics(t *testing.T) (body string) {
 	return body
 }
 
+//tier:release runs a cluster to check a report
 func TestPartitionsWithoutACommitHaveABacklog(t *testing.T) {
 	b := startWithTopic(t)
 	u := fixture.UserOf(t, b.Addr)

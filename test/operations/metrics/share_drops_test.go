@@ -18,6 +18,7 @@ func TestDroppedJobsRaiseAnAlert(t *testing.T) {
 	startPrometheus(t, []string{c.Node(1).HTTP}).awaitFiring(t, "BarnabasShareGroupDropsRecords", `group="workers"`)
 }
 
+//tier:release runs a cluster to check a report
 func TestDeadLettersOfARealQueueRaiseAnAlert(t *testing.T) {
 	c := fixture.Start(t, 1, fixture.With("offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"))
 	c.Run("share-groups create workers --topic jobs")

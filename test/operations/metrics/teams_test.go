@@ -28,6 +28,7 @@ func teamMetrics(t *testing.T) string {
 	return addTeam(t, fixture.UserOf(t, b.Addr), b.http)
 }
 
+//tier:release runs a cluster to check a report
 func TestATeamsBytesOutlastItsTopics(t *testing.T) {
 	b := startBroker(t, 1)
 	u := fixture.UserOf(t, b.Addr)

@@ -134,6 +134,7 @@ func TestEachProblemOfCleanupSettingsShowsEverywhereAndClears(t *testing.T) {
 	}})
 }
 
+//tier:release runs a cluster to check a report
 func TestWhyExplainsRecordsWithoutTimestampsThatExpireWithAnOlderOne(t *testing.T) {
 	t.Parallel()
 	const cause, cure = "records without timestamps", "configs alter --topic mixed --add-config message.timestamp.type=LogAppendTime"
@@ -158,6 +159,7 @@ func TestWhyExplainsRecordsWithoutTimestampsThatExpireWithAnOlderOne(t *testing.
 	c.AwaitGone("why mixed", cause)
 }
 
+//tier:release runs a cluster to check a report
 func TestReplicationALinkAndARestoreOfOldRecordsRaiseNoWarning(t *testing.T) {
 	t.Parallel()
 	const (

@@ -40,6 +40,7 @@ func (c *requestCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestTheRequestsOfStatusDoNotGrowWithThePartitions(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With(roomyDisk))

@@ -55,6 +55,7 @@ func TestWarningsOnGroupsMoveWithTheirCoordinator(t *testing.T) {
 	fixture.Equal(t, slices.Sorted(slices.Values(ofGroups)), append(posts, "ended group-lost-records group billing")...)
 }
 
+//tier:release runs a cluster to check a report
 func TestATailWithoutRecordsIsNoBacklogAndNoLossAfterARestart(t *testing.T) {
 	t.Parallel()
 	o := observe(t, 1, fastHistory)

@@ -35,6 +35,7 @@ func warningsWithLeader(t *testing.T, add func(*fixture.Cluster) *fixture.Node) 
 	return groupWarnings(t, c.User)
 }
 
+//tier:release runs a cluster to check a report
 func TestALeaderOnAnotherBrokerServesTheForecasts(t *testing.T) {
 	t.Parallel()
 	warnings := warningsWithLeader(t, func(c *fixture.Cluster) *fixture.Node { return c.Add(2) })

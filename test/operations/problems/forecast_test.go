@@ -146,6 +146,7 @@ func TestRunningGroupsKeepTheirLossesAndAHiddenTopicItsName(t *testing.T) {
 	fixture.Lacks(t, output, "salaries", "workers", "witness", "3 unread")
 }
 
+//tier:release runs a cluster to check a report
 func TestHealthyGroupsRaiseNoForecast(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fastHistory, fixture.With("log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0",
@@ -211,6 +212,7 @@ func flood(t *testing.T, u fixture.User, topic string) {
 }
 
 //problem:causes disk-filling its warning lasts only until the disk is full, which is too short for a look everywhere
+//tier:release runs a cluster to check a report
 func TestAFloodIsForecastAndThePrintedCommandStopsIt(t *testing.T) {
 	t.Parallel()
 	sasl := "127.0.0.1:" + real.FreePort(t)

@@ -189,6 +189,7 @@ func bundleOf(t *testing.T, c *fixture.Cluster) string {
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestTheClusterOfInitPostsWithoutItsSenderAndWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	r := newReceiver(t, httptest.NewTLSServer)

@@ -28,6 +28,7 @@ func withOAuth(provider *real.OAuthProvider, nextAddress func() string) fixture.
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestAListenerWithoutOAuthKeysStopsARollingRestart(t *testing.T) {
 	t.Parallel()
 	provider := real.StartOAuthProvider(t)
@@ -67,6 +68,7 @@ func TestAListenerWithoutOAuthKeysStopsARollingRestart(t *testing.T) {
 	client("secret-of-shop").Run("topics list")
 }
 
+//tier:release runs a cluster to check a report
 func TestOnlyANodeWithoutOAuthKeysMayRestartWhileTheProviderIsDown(t *testing.T) {
 	t.Parallel()
 	provider := real.StartOAuthProvider(t)

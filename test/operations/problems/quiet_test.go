@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:release runs a cluster to check a report
 func TestUncommittedRecordsOfAnOldLeaderAreKeptButNoProblem(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 3, fixture.With(roomyDisk, real.PatientPeers, "replica.lag.time.max.ms=600000"))
@@ -45,6 +46,7 @@ func TestUncommittedRecordsOfAnOldLeaderAreKeptButNoProblem(t *testing.T) {
 	fixture.Check(t, err)
 }
 
+//tier:release runs a cluster to check a report
 func TestOnlyPurgesOfProcessedRecordsAreLeftOutOfTheText(t *testing.T) {
 	t.Parallel()
 	primary := fixture.Start(t, 1, fixture.With(roomyDisk,

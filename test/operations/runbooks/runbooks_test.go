@@ -50,6 +50,7 @@ func (r *reader) awaitReplicas() {
 	}
 }
 
+//tier:release follows a whole page of the manual
 func TestAFullDisk(t *testing.T) {
 	onDisk := func(t testing.TB, n *fixture.Node) {
 		fixture.Check(t, os.Symlink(filepath.Join(fixture.NewDisk(t, 64).Path, "data"), n.Dir))
@@ -95,6 +96,7 @@ func expire(t *testing.T, file, authority string) {
 	fixture.Check(t, os.WriteFile(file, text, 0o600))
 }
 
+//tier:release follows a whole page of the manual
 func TestAnExpiredCertificate(t *testing.T) {
 	r := newReader(t, 3, fixture.With("certificate.reload.interval.ms=200"))
 	expireAll := func() {
@@ -132,6 +134,7 @@ func (r *reader) strand(record string) {
 	r.Node(3).AwaitPage(r.t, "/readyz", "ok\n")
 }
 
+//tier:release follows a whole page of the manual
 func TestAnOfflinePartition(t *testing.T) {
 	r := newReaderOfTwoReplicas(t)
 	r.repeat(procedure{

@@ -56,6 +56,7 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 	awaitNoNewWarning(standby.User, allowed)
 }
 
+//tier:release follows a whole page of the manual
 func TestADrillThatWritesNothingLeavesNoWarning(t *testing.T) {
 	t.Parallel()
 	primary := fixture.Single(t)

@@ -41,6 +41,7 @@ func TestClientPropertiesAreAppliedOrReported(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestConsumeAppliesOrReportsEachPropertyOfItsFile(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "group.min.session.timeout.ms=1000")

@@ -289,6 +289,7 @@ func consumeBesideAnApplication(t *testing.T, u fixture.User) {
 	fixture.Lacks(t, u.Run("groups list"), "previewed")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestConsumeInAGroupStopsWhileTheRegistrysBrokerIsDown(t *testing.T) {
 	t.Parallel()
 	const name = "encoded"

@@ -142,6 +142,8 @@ func TestConsoleConsumerLeavesLostPartitionsAlone(t *testing.T) {
 
 // Errors that come again and again do not put off a consumer's end for want of
 // records.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestConsumersEndWithoutRecordsWhateverTheErrors(t *testing.T) {
 	b := real.Barnabas(t, 1, "auto.create.topics.enable=false")
 	c := commands{t, b.Addr, b.Keeper, t.TempDir()}
@@ -174,6 +176,8 @@ func TestConsumersEndWithoutRecordsWhateverTheErrors(t *testing.T) {
 }
 
 // That the coordinator of its group goes away and comes back ends no consumer.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestConsoleConsumerOutlivesItsCoordinatorsAbsence(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	c := commands{t, b.Addr, b.Keeper, t.TempDir()}

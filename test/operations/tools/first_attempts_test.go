@@ -146,6 +146,7 @@ func terminateTransaction(t *testing.T, u fixture.User) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestWhyNamesABrokerThatIsFrozen(t *testing.T) {
 	t.Parallel()
 	c := fixture.StartOn(t, fixture.Standalone, 3, fixture.With(real.PatientPeers, "zookeeper.session.timeout.ms=40000", "offsets.topic.num.partitions=3"))

@@ -74,6 +74,7 @@ func TestGroupsOfABrokerThatIsDownAreNotTakenForAbsent(t *testing.T) {
 	u.Await("groups list", kept, "broker 2 is down", "Describe on __consumer_offsets")
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestABrokerWhoseGroupsHaveMovedDoesNotFailTheirList(t *testing.T) {
 	t.Parallel()
 	c := startTwoCoordinators(t, "2")

@@ -62,6 +62,7 @@ func joinAndCommit(u fixture.User, group, topic string, options ...kgo.Opt) *kgo
 	return k
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestGroupsTakesAGroupOfAnyType(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.With("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found=true"))

@@ -163,6 +163,7 @@ func TestOneCommandTellsTheLagOfAGroup(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestTopicsAndGroupsOfTheClusterAreCompleted(t *testing.T) {
 	c := newCommands(t)
 	c.run("topics --bootstrap-server @B --create --topic orders --partitions 1", "")

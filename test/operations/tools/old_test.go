@@ -63,6 +63,7 @@ func TestCommandsWithZooKeeperMatchThoseOf08(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster for a rarer case of a command
 func TestLinksBehaveAsTheScriptsWhoseNamesTheyHave(t *testing.T) {
 	dir := t.TempDir()
 	for _, args := range [][]string{{"install-links", dir}, {"install-links", "--sh", dir}, {"install-links", dir}} {

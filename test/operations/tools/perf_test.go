@@ -104,6 +104,8 @@ func TestPerformanceCommandsWriteAsKafkas(t *testing.T) {
 
 // More records than fit the producer's buffer don't keep the command from telling that
 // there is no such topic.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestProducerPerfTestEndsWithoutATopic(t *testing.T) {
 	b := real.Barnabas(t, 1, "auto.create.topics.enable=false")
 	_, said, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "producer-perf-test", "--topic", "nothere", "--num-records", "1000000", "--record-size", "10000",

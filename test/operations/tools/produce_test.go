@@ -14,6 +14,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release runs a cluster for a rarer case of a command
 func TestAFirstSchemaTakesTwoAttempts(t *testing.T) {
 	t.Parallel()
 	c := fixture.Single(t)

@@ -8,6 +8,8 @@ import (
 )
 
 // The quota keeps the last lines queued for about 18 seconds, which is longer than all attempts at one request may take.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestConsoleProducerWaitsForASlowBroker(t *testing.T) {
 	t.Parallel()
 	c := newCommands(t)

@@ -74,6 +74,8 @@ func (c commands) moves(want string) {
 
 // Who verifies or waits for a plan that is over leaves the throttle of a move
 // that still runs; when none runs any more it is removed.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestTheEndOfAPlanLeavesTheThrottleOfAnother(t *testing.T) {
 	c := slowMove(t)
 	// The plan of topic w comes last: the topic's lists are removed with the end of a plan that names it.
@@ -100,6 +102,8 @@ func TestTheEndOfAPlanLeavesTheThrottleOfAnother(t *testing.T) {
 // of a move that goes on stay throttled, if the plan is the same again with
 // another rate, if it is of another partition of the topic, or of another topic;
 // a new target is added to the sources that the move began with.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestAnAdditionalPlanKeepsTheThrottledReplicasOfAnother(t *testing.T) {
 	c := slowMove(t)
 	for _, plan := range []struct{ topic, partition, replicas, leaders, followers string }{

@@ -12,6 +12,8 @@ import (
 )
 
 // kafka-assigner runs these lines, and ignores their exit status.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestAReassignmentFindsItsBrokersInZooKeeper(t *testing.T) {
 	t.Parallel()
 	cluster := fixture.Start(t, 3, fixture.With(real.PatientPeers))

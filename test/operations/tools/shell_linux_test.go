@@ -48,6 +48,8 @@ func TestTheShellMatchesZooKeepersBelowAChroot(t *testing.T) {
 }
 
 // A rejected identity ends the session.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestTheShellSaysThatASessionIsOver(t *testing.T) {
 	for name, server := range map[string]string{"zookeeper": real.ZooKeeper(t), "barnabas": real.Barnabas(t, 1).Keeper} {
 		cmd := asScript(t, []string{"zookeeper-shell", server})

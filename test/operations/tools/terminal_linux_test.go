@@ -115,6 +115,7 @@ const (
 	left  = "\x1b[D"
 )
 
+//tier:release runs a cluster for a rarer case of a command
 func TestTheShellEditsRemembersAndCompletesLines(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	p := sit(t, "zookeeper-shell", b.Keeper)
@@ -256,6 +257,8 @@ func TestARestoreAsksBeforeItOpensATopic(t *testing.T) {
 }
 
 // Long work shows how far it is.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestLongWorkHasABar(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	c := commands{t, b.Addr, b.Keeper, t.TempDir()}

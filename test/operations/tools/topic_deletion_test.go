@@ -13,6 +13,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release runs a cluster for a rarer case of a command
 func TestCreatingATopicSaysThatItsNameIsStillBeingDeleted(t *testing.T) {
 	t.Parallel()
 	c := fixture.StartOn(t, fixture.Standalone, 2)

@@ -189,6 +189,8 @@ func transactionStates(t *testing.T, addr string) (done, open string) {
 }
 
 // KAFKA-13288: a hanging offset commit blocks compaction of __consumer_offsets.
+//
+//tier:release runs a cluster for a rarer case of a command
 func TestFindHangingSearchesInternalTopics(t *testing.T) {
 	addr := real.Barnabas(t, 1, "transaction.partition.verification.enable=false", "offsets.topic.num.partitions=1").Addr
 	transactionStates(t, addr)

@@ -24,6 +24,7 @@ import (
 // The browser scripts search from generatedEpoch on.
 var generatedEpoch = time.Date(2024, 1, 31, 0, 0, 0, 0, time.UTC)
 
+//tier:release starts a browser and three nodes
 func TestDownloadsColumnsAndQueuesForThreePeopleWithANodeDown(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)

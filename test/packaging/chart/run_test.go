@@ -319,6 +319,7 @@ func (m *machine) await(args string) {
 	})
 }
 
+//tier:release runs a cluster for a rarer case
 func TestHooksDrainAndUncordon(t *testing.T) {
 	t.Parallel()
 	three, five := render(t, "--set", everything), render(t, "--set", variants["all"])

@@ -10,6 +10,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release runs a cluster for a rarer case
 func TestTerminatedPodServesWhileAnotherIsDown(t *testing.T) {
 	t.Parallel()
 	r := render(t, "--set", everyone)
@@ -40,6 +41,8 @@ func TestTerminatedPodServesWhileAnotherIsDown(t *testing.T) {
 }
 
 // The names are invalid, so resolving them fails without a query.
+//
+//tier:release runs a cluster for a rarer case
 func TestBrokersReachEachOtherWithoutDNS(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3)

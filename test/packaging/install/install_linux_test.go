@@ -67,6 +67,7 @@ func serve(t *testing.T, scripts, config string) {
 	}
 }
 
+//tier:release builds and installs the product
 func TestInstallFromAClone(t *testing.T) {
 	clone, prefix := t.TempDir(), t.TempDir()
 	run(t, "git", "clone", "--depth=1", "file://"+must(filepath.Abs("../../.."))(t), clone)

@@ -35,8 +35,7 @@ var inProcess = []string{
 // second compilation, a second link and a slow run, so "make test-release" gives it to the race detector.
 var racedInCI = []string{
 	"client", "test/applications/client", "internal/broker", "internal/server", "internal/replica", "internal/replica/delivery",
-	"internal/cluster/controller", "internal/coordinator/group", "internal/coordinator/txn", "internal/zk/quorum",
-	"internal/zk/zookeeper", "internal/backup", "internal/mirror", "internal/tier", "internal/diagnosis/history",
+	"internal/cluster/controller", "internal/coordinator/group", "internal/coordinator/txn",
 }
 
 // withBrowser run before the other tests with real programs. Chromium aborts the requests of a page whenever

@@ -19,6 +19,7 @@ func TestALinkReportsThatItsSourceHasOtherDefaultsForShareGroups(t *testing.T) {
 	c.Await("mirror status --name old", "share.auto.offset.reset is not set here, and latest at the source", "read_uncommitted at the source")
 }
 
+//tier:release runs a cluster for a rarer case
 func TestADefaultLinkCopiesOffsetsWhileEitherClusterIsRolledBack(t *testing.T) {
 	t.Parallel()
 	_, released := real.ReleaseAt(t, real.PreviousRelease)

@@ -68,6 +68,7 @@ func TestASecondMoveRejectsTheFilesOfTheFirst(t *testing.T) {
 	fixture.Equal(t, []string{s.Run("configs describe --topic orders")}, configs)
 }
 
+//tier:release runs a cluster to check a report
 func TestTheCheckBeforeAMoveNamesEachMistake(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 3)

@@ -97,6 +97,7 @@ func TestALostTopicIDIsReportedAndRepaired(t *testing.T) {
 	}
 }
 
+//tier:release runs a cluster to check a report
 func TestTheCheckDoesNotAdviseRestoringTheIDOfADeletedTopic(t *testing.T) {
 	t.Parallel()
 	c := fixture.StartOn(t, fixture.Standalone, 2)
