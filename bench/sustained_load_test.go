@@ -133,9 +133,13 @@ func (producers perfProducers) run(t testing.TB, d time.Duration) {
 		p.Signal(syscall.SIGSTOP)
 	}
 
-	// The tool goes on after a failed send.
 	for _, p := range producers {
-		if strings.Contains(p.Output(), "\n\tat ") {
+		select {
+		case <-p.Done():
+			t.Fatal("a producer has ended")
+		default:
+		}
+		if strings.Contains(p.Output(), "\n\tat ") { // the tool goes on after a failed send
 			t.Fatal("a producer has printed an exception")
 		}
 	}
