@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -50,7 +51,8 @@ func (e *UnknownResultError) Error() string {
 // that a read has returned. So the repetition is rejected where it is written. It may be split or ordered
 // differently, so every request of that kind is rejected, until the next [Attempt].
 type changes struct {
-	onLost func(*UnknownResultError) // may be nil
+	onLost    func(*UnknownResultError) // may be nil
+	mayRepeat atomic.Bool               // set by AllowRepeats
 
 	mu struct { // also guards the fields of the client's guardedConns
 		sync.Mutex
@@ -98,6 +100,10 @@ func Attempt(k *kgo.Client, operation func()) (hasLost bool) {
 	return false
 }
 
+// AllowRepeats lets a new client repeat a change whose response was lost. It is for a caller whose changes
+// only bring the cluster to a declared state, and who expects the errors of a repetition.
+func AllowRepeats(k *kgo.Client) { changesOf(k).mayRepeat.Store(true) }
+
 func (s *changes) guard(dial security.DialFunc) security.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -131,7 +137,7 @@ func parseRequest(frame []byte) (kmsg.Key, uint32) {
 
 func (c *guardedConn) Write(frame []byte) (int, error) {
 	key, id := parseRequest(frame)
-	isChange := slices.Contains(changeKeys, key)
+	isChange := slices.Contains(changeKeys, key) && !c.sent.mayRepeat.Load()
 
 	c.sent.mu.Lock()
 	isIdle := c.requested == c.responded

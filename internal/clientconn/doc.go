@@ -12,6 +12,6 @@
 //  2. A client that gets each response within pingAfter sends no ping, and opens no connection for one.
 //  3. A ping carries no SASL credentials, so all users of a Watch can share it.
 //  4. A Watch forgets a closed connection at once, and a broker when nobody uses it any more.
-//  5. A client never repeats a change whose response was lost. Records and offset commits are
-//     no such changes: franz-go's options decide whether those are retried.
+//  5. Without [AllowRepeats], a client never repeats a change whose response was lost. Records and offset
+//     commits are no such changes: franz-go's options decide whether those are retried.
 package clientconn

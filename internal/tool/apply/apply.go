@@ -118,6 +118,10 @@ func runApply(c *cli.Call) error {
 		return err
 	}
 	defer target.kafka.Close()
+
+	// A run must outlast a lost response. If that was for a password, the next run would find nothing to revoke.
+	clientconn.AllowRepeats(target.kafka)
+
 	options.Caller = declare.Caller{User: clientconn.UserOf(target.properties), Mechanism: clientconn.Mechanism(target.properties)}
 	options.Done = func(step declare.Step) {
 		result.Steps = append(result.Steps, step)
