@@ -30,28 +30,39 @@ import (
 const (
 	ordersTopic      = "shop.orders"
 	ordersPartitions = 24 // whose fsyncs overlap, so that each node creates a redo file
+	feedTopic        = "feed"
+	diskMegabytes    = 2048 // a much smaller disk gets no redo file
 )
 
 // The steps are those of docs/operate/upgrade.md. The bank has the transactions, a plain producer and the queue.
 func TestNothingIsLostThroughAnUpgradeAndRollbackOfASecureCluster(t *testing.T) {
 	c := startBusyCluster(t, real.PreviousRelease)
+	c.declareTeam()
+	c.startLinks()
 	c.Await("backup now", "complete up to")
 
-	for _, n := range c.controllerLast() {
+	nodes := c.controllerLast()
+	c.losePowerAndStart(nodes[0])
+	for _, n := range nodes[1:] {
 		c.replace(n, real.Binary(t))
 	}
-	c.declareTeam()
+	c.checkTeam()
+	c.Run("configs alter --broker-defaults --add-config warnings.silenced=disk-filling")
 	c.writeThroughRedo(c.Nodes...)
 	c.Await("backup now", "complete up to")
 	c.crashAndRecoverANode()
 
+	c.losePowerAndStart(c.Nodes...)
+	c.Run("configs alter --broker-defaults --delete-config warnings.silenced")
 	for _, n := range c.controllerLast() {
 		c.writeThroughRedo(n)
 		c.replace(n, c.released)
 	}
 
 	c.checkLedger()
+	c.checkTeam()
 	fixture.Equal(t, c.readOrders(c.User), c.orders...)
+	c.promoteLinks()
 	c.Succeeds("acknowledge-loss --all-topics", "nothing to acknowledge")
 	c.Succeeds("configs describe --broker 1 --all", "log.flush.visible.topics=.*")
 
@@ -65,7 +76,7 @@ func TestNothingIsLostThroughAnUpgradeAndRollbackOfASecureCluster(t *testing.T) 
 	}
 }
 
-// busyCluster is three nodes from a release's barnabas init, with a backup, on which the bank is at work.
+// busyCluster is three nodes from a release's barnabas init, with a backup and two links, on which the bank is at work.
 type busyCluster struct {
 	*fixture.Secured
 	t        *testing.T
@@ -73,7 +84,9 @@ type busyCluster struct {
 	bank     *bank.Bank
 	work     *bank.Run
 
-	backup []string // its properties
+	backup []string         // its properties
+	other  *fixture.Cluster // stays on the release, copies the orders, and has a feed that this cluster copies
+	feeder *kgo.Client      // writes each order to that feed too
 
 	producer *kgo.Client // of the orders
 	orders   []string    // of each partition, as Read returns them
@@ -83,8 +96,14 @@ func startBusyCluster(t *testing.T, commit string) *busyCluster {
 	c := &busyCluster{t: t, bank: bank.New(bank.Options{Sink: true})}
 	c.backup = []string{"backup.encryption.secret=0123456789abcdef", "backup.storage.root=" + t.TempDir()}
 	_, c.released = real.ReleaseAt(t, commit)
-	c.Secured = fixture.NewSecuredBy(t, c.released, 3, nil, fixture.OfRelease(commit), fixture.With(c.backup...))
+	c.Secured = fixture.NewSecuredBy(t, c.released, 3, nil, fixture.OfRelease(commit), fixture.OnDisks(diskMegabytes), fixture.With(c.backup...))
+	for _, n := range c.Nodes {
+		n.Disk.Sync() // or a power loss would take the files that were copied from init
+	}
 	c.Start(c.Nodes...)
+	c.other = fixture.Start(t, 1, fixture.OfRelease(commit), fixture.With("password.encoder.secret=0123456789abcdef"))
+	c.other.CreateTopic(feedTopic, 1)
+	c.feeder = c.other.Client()
 
 	target := bank.Cluster{Bootstrap: c.Bootstrap, Dial: c.dialAsAdmin}
 	must(t, c.bank.Create(t.Context(), target))
@@ -157,6 +176,7 @@ func (c *busyCluster) writeOrder() {
 		records = append(records, &kgo.Record{Topic: ordersTopic, Partition: p, Key: []byte("k"), Value: fmt.Append(nil, number)})
 	}
 	c.SendRecords(c.producer, records...)
+	c.other.Send(c.feeder, feedTopic, 0, fmt.Sprint("k=", number))
 	c.orders = append(c.orders, fmt.Sprintf("%d:k=%[1]d", number))
 }
 
@@ -191,15 +211,60 @@ func (c *busyCluster) declareTeam() {
 	const team = "teams: [{name: shop, limits: {min.replicas: 3}, applications: [User:shop-app]}]"
 	file := filepath.Join(c.t.TempDir(), "teams.yaml")
 	must(c.t, os.WriteFile(file, []byte(team), 0o600))
-	c.Run("configs alter --user shop-app --add-config SCRAM-SHA-512=[password=shop-password]")
-	c.Run("apply " + file)
-	c.Await("topics create shop.single --replication-factor 1 --dry-run", "(min.replicas)")
+	c.runReleased(c.User, "configs alter --user shop-app --add-config SCRAM-SHA-512=[password=shop-password]")
+	c.runReleased(c.User, "apply "+file)
+	c.checkTeam()
 
 	application := c.Login("shop-app", "shop-password")
 	for _, n := range c.Nodes {
 		application.At(n.Addr).Await("topics list", ordersTopic)
 	}
 	c.producer = application.Client()
+}
+
+// checkTeam waits until the team's limit rejects a topic.
+func (c *busyCluster) checkTeam() {
+	c.t.Helper()
+	c.Await("topics create shop.single --replication-factor 1 --dry-run", "(min.replicas)")
+}
+
+// runReleased runs a command of the release, which must succeed.
+func (c *busyCluster) runReleased(u fixture.User, line string) {
+	c.t.Helper()
+	real.Run(c.t, 3*time.Minute, exec.Command(c.released, u.Command(line).Args[1:]...))
+}
+
+func (c *busyCluster) startLinks() {
+	login := filepath.Join(c.Out, "admin.properties")
+	c.runReleased(c.other.User, fmt.Sprint("mirror create --name out --topics ", ordersTopic, " --source ", c.Bootstrap, " --source-config ", login))
+	c.runReleased(c.User, fmt.Sprint("mirror create --name in --topics ", feedTopic, " --source ", c.other.Bootstrap))
+}
+
+// promoteLinks checks that both links have copied every order.
+func (c *busyCluster) promoteLinks() {
+	c.runReleased(c.other.User, "mirror promote --name out")
+	fixture.Equal(c.t, c.readOrders(c.other.User), c.orders...)
+	c.runReleased(c.User, "mirror promote --name in")
+	fixture.Equal(c.t, c.Read(feedTopic, 0), c.orders...)
+}
+
+// losePowerAndStart cuts the power of some nodes while transactions are open, and starts them with this tree's binary.
+func (c *busyCluster) losePowerAndStart(nodes ...*fixture.Node) {
+	c.t.Helper()
+	c.writeThroughRedo(nodes...)
+	must(c.t, c.work.Hold())
+	c.LosePower(nodes...)
+	c.work.Release()
+
+	for _, n := range nodes {
+		n.Binary = ""
+	}
+	c.Start(nodes...)
+	c.Succeeds("status --wait=2m", "The cluster is healthy")
+	for _, n := range nodes {
+		fixture.Contains(c.t, n.Output(), "replayed the redo file")
+	}
+	c.awaitProgress()
 }
 
 func (c *busyCluster) crashAndRecoverANode() {
