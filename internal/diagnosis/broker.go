@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"context"
 	"crypto/x509"
-	"slices"
 	"time"
 
 	"barnabas/internal/backup"
@@ -142,22 +141,13 @@ func (b *Broker) brokers() *balance.Cluster {
 	return c
 }
 
-// snapshot returns this broker's metadata, with the partitions that keep accepts.
-func (b *Broker) snapshot(keep func(*metadata.Partition) bool) *balance.Cluster {
-	c := b.brokers()
-	topics := b.Metadata.Topics()
+// batchSize is about how many partitions a check copies at once. The history checks every ten seconds, and
+// copies of all partitions would be most of what an idle broker allocates.
+const batchSize = 256
 
-	// The history calls this every ten seconds, and a growing slice was half of all that it allocated.
-	kept := 0
-	for _, t := range topics {
-		for _, p := range t.Partitions {
-			if keep(p) {
-				kept++
-			}
-		}
-	}
-	c.Partitions = slices.Grow(c.Partitions, kept)
-
+// inBatches fills c with the partitions that keep accepts, a few whole topics at a time, and calls check for each batch.
+// The last batch may be empty. What check changes in c.Brokers stays for the later ones.
+func inBatches(c *balance.Cluster, topics []*metadata.Topic, keep func(*metadata.Partition) bool, check func()) {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			if len(p.Replicas) == 0 || !keep(p) {
@@ -172,6 +162,11 @@ func (b *Broker) snapshot(keep func(*metadata.Partition) bool) *balance.Cluster 
 			}
 			c.Partitions = append(c.Partitions, partition)
 		}
+
+		if len(c.Partitions) >= batchSize {
+			check()
+			c.Partitions = c.Partitions[:0]
+		}
 	}
-	return c
+	check()
 }
