@@ -15,6 +15,9 @@ type LogStats struct {
 	Segments               int
 }
 
+// Idle reports whether nothing has needed the log since a clean shutdown, so that it is not loaded.
+func (l *Log) Idle() bool { return l.state.Load() == unloaded }
+
 // Stats returns the extent of the log, or false if the log is unusable. It does
 // not load a log that has been idle since a clean shutdown: the directory of
 // such a log is listed once, and no file is opened.
