@@ -17,9 +17,12 @@ func (l *Logger) Count(message string, cause []any, details ...any) {
 	if !l.out.Enabled(context.Background(), slog.LevelInfo) {
 		return
 	}
-	l.out.Debug(message, slices.Concat(details, cause)...)
+	if l.out.Enabled(context.Background(), slog.LevelDebug) {
+		l.out.Debug(message, slices.Concat(details, cause)...)
+	}
 
-	key := fmt.Sprintln(message, cause)
+	// A failover calls this for each partition, so the key is built on the stack.
+	key := fmt.Appendln(append(make([]byte, 0, 256), message...), cause...)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.openWindowLocked()
@@ -38,15 +41,17 @@ type summary struct {
 	partitions     int
 }
 
-func (c *causes) add(key string, first summary) {
+func (c *causes) add(key []byte, first summary) {
 	if c.byKey == nil {
 		c.byKey = map[string]*summary{}
 	}
-	if c.byKey[key] == nil {
-		c.byKey[key] = &first
-		c.inOrder = append(c.inOrder, &first)
+	s := c.byKey[string(key)]
+	if s == nil {
+		s = new(first)
+		c.byKey[string(key)] = s
+		c.inOrder = append(c.inOrder, s)
 	}
-	c.byKey[key].partitions++
+	s.partitions++
 }
 
 func (c *causes) log(out *slog.Logger) {
