@@ -53,15 +53,19 @@ func TestUndatedRecordsOutliveAnOldTimestampBeforeThem(t *testing.T) {
 	}
 }
 
-// fetch appends a batch for each timestamp, all in one set.
-func (r *rollingLog) fetch(timestamps []int64) {
-	var set []byte
-	for offset, ts := range timestamps {
+// setFrom returns a follower's set with a batch for each timestamp.
+func (r *rollingLog) setFrom(base int64, timestamps ...int64) (set []byte) {
+	for i, ts := range timestamps {
 		b := record.Batch(plain(r.t, 1, ts, "v"))
-		b.SetBaseOffset(int64(offset))
+		b.SetBaseOffset(base + int64(i))
 		set = append(set, b...)
 	}
-	info, err := r.l.AppendFollower(set)
+	return set
+}
+
+// fetch appends a batch for each timestamp, all in one set.
+func (r *rollingLog) fetch(timestamps []int64) {
+	info, err := r.l.AppendFollower(r.setFrom(0, timestamps...))
 	must(r.t, err)
 	if info.FirstOffset != 0 || info.LastOffset != int64(len(timestamps)-1) {
 		r.t.Errorf("appended offsets %d to %d, want 0 to %d", info.FirstOffset, info.LastOffset, len(timestamps)-1)
@@ -112,4 +116,20 @@ func TestProducersThatTakeTurnsGetFewSegments(t *testing.T) {
 	takeTurns(separationBurst + 1)
 	r.c.advance(week / separationsPerRetention)
 	takeTurns(separationBurst + 2)
+}
+
+// The follower's next fetch begins at its log end offset, which acknowledges all records before that.
+func TestThePartOfASetThatPrecedesAFailedRollIsFsynced(t *testing.T) {
+	r := newRollingLog(t, "t", "retention.ms", "604800000", "flush.messages", "1")
+	r.arrive(r.ago(almostWeek))
+
+	r.noFiles = true
+	if _, err := r.l.WriteFollower(r.setFrom(1, r.ago(almostWeek), -1)); err == nil {
+		t.Fatal("WriteFollower succeeded, want the error of the roll before the undated batch")
+	}
+	r.noFiles = false
+
+	if end, committed := r.l.EndOffset(), r.l.CommitEnd(); end != 2 || committed != 2 {
+		t.Errorf("end offset = %d, CommitEnd = %d; want 2 and 2", end, committed)
+	}
 }

@@ -108,6 +108,20 @@ func TestNoEventNamesAHiddenResource(t *testing.T) {
 	}
 }
 
+func TestAGroupsLossInAHiddenTopicIsHidden(t *testing.T) {
+	r := newRig(t)
+	for _, topic := range []string{"hidden", "open"} {
+		r.touch(eventreq.Deleted, groupResource("g"), topic, time.Minute, func(e *episode) bool {
+			e.Topics, e.Count = []string{topic}, 3
+			return true
+		})
+	}
+
+	if events := r.ask(eventreq.Request{}).Events; len(events) != 1 || events[0].Topics[0] != "open" {
+		t.Errorf("events = %+v, want only the loss in the open topic", events)
+	}
+}
+
 func TestFailedLoginsAreSummedWithinABound(t *testing.T) {
 	const sources, attempts = 3 * maxLoginSources, 10
 	r := newRig(t)

@@ -76,3 +76,14 @@ func TestAFollowerReportsAStopOnce(t *testing.T) {
 	expectTexts(t, poll(f, 7201, nil, stop, suspect(1, 3, 10, 7200), started(3, 7201)).Events,
 		"node 3 was shut down, and started 2 h later with release 0.14.0")
 }
+
+func TestAFollowerAsksAgainForWhatABrokerCouldNotRead(t *testing.T) {
+	f := NewFollower(Query{Since: night})
+	expectTexts(t, poll(f, 1, nil).Events)
+
+	// The change is older than the overlap by the time at which the disk responds again.
+	unreadable := responses(600)
+	unreadable[0].Error = "its disk does not respond"
+	expectTexts(t, f.advance(unreadable).Events)
+	expectTexts(t, poll(f, 610, nil, change(5, "DeleteTopics", "topic a")).Events, "bob deleted topic a")
+}
