@@ -119,6 +119,30 @@ func TestAPurgeSparesTheRecordsThatArriveDuringItsWait(t *testing.T) {
 	})
 }
 
+// Clients retry NOT_LEADER_OR_FOLLOWER. With the offset -1, the retry would also delete the records that have arrived meanwhile.
+func TestAPurgeWhoseLeaderChangesIsRetriedOnlyWithAnExplicitOffset(t *testing.T) {
+	for offset, want := range map[int64]error{3: wire.NotLeaderOrFollower, -1: errNotBackedUp} {
+		t.Run(fmt.Sprint("offset ", offset), func(t *testing.T) {
+			withQuietTopic(t, func(x backedUp) error {
+				leader, next := x.others()
+				purgeErr, err := x.duringTheWait(
+					func() error { return x.sendDeletion(leader, recordsDeletion("quiet", offset)) },
+					func() error {
+						x.failPuts("/snapshots/")
+						if !x.reassignTo("quiet", next, leader) {
+							return errReported
+						}
+						return nil
+					})
+				if !errors.Is(purgeErr, want) {
+					err = errors.Join(err, fmt.Errorf("purge = %v, want %v", purgeErr, want))
+				}
+				return errors.Join(err, x.expectBounds("quiet", 0, 3))
+			})
+		})
+	}
+}
+
 func TestADeletionSparesATopicThatTakesTheNameDuringItsWait(t *testing.T) {
 	for _, kind := range []string{"topic", "records"} {
 		t.Run(kind, func(t *testing.T) {
