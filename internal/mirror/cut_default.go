@@ -148,3 +148,38 @@ func (m *Manager) awaitFreshCut(ctx context.Context, link state.LinkNode, began 
 		m.syncBriefly(ctx, link.ID)
 	}
 }
+
+// needsNoCut reports whether going back to its point would cost a link that is consistent by default some records,
+// although its topics have no transaction to keep whole. all has the link's reports. Any doubt gives false.
+func (m *Manager) needsNoCut(ctx context.Context, link state.LinkNode, point *plan.RecoveryPoint, all plan.Reports) bool {
+	// The logs forget idle producers. They still have each one that has ended a transaction after a younger point.
+	if link.Consistent || time.Since(point.Time) >= m.o.Broker.Config.Load().Duration("producer.id.expiration.ms") {
+		return false
+	}
+
+	// All topics count, also when only some fail over: an application's offsets are in its input, and its transactions
+	// in its output. If the output goes back, newer offsets would skip work.
+	current := m.state()
+	var topics []namedTopic
+	var partitions []wire.TopicPartition
+	losesRecords := false
+	for _, name := range current.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
+		t := current.Topics[name]
+		if t.Rewind || t.Cut != 0 {
+			return false
+		}
+		if t.State == Mirroring {
+			topics = append(topics, namedTopic{Name: name, ID: t.ID})
+			partitions = append(partitions, m.partitionsOf(name, t)...)
+			losesRecords = losesRecords || m.previewRewind(point, current, name, all).SetAside > 0
+		}
+	}
+
+	// A leader that has just failed to respond is not waited for again.
+	isUnreported := func(tp wire.TopicPartition) bool { _, reported := all[tp]; return !reported }
+	if !losesRecords || slices.ContainsFunc(partitions, isUnreported) {
+		return false
+	}
+	leaders := m.bounds(ctx, topics)
+	return !slices.ContainsFunc(partitions, func(tp wire.TopicPartition) bool { return !leaders[tp].NoTransactions })
+}

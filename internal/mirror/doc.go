@@ -87,4 +87,5 @@
 //  20. Unless an operator has chosen, a new link is consistent until its source definitely offers no cuts, and
 //     again once it has one (cut_default.go). Its failover sets no record aside for an old point unless the
 //     operator accepts that age. If there is no point that it can reach, it keeps all records, and says why.
+//     It also keeps them if no leader knows of a transaction in the link's topics.
 package mirror

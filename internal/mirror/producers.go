@@ -91,6 +91,11 @@ func maxProducerID(producers []storage.ProducerInfo) (id int64) {
 	return id
 }
 
+// isTransactional reports whether a producer has an open transaction or a marker in its log.
+func isTransactional(p storage.ProducerInfo) bool {
+	return p.ID != producerstate.ResetID && (p.TxnStart >= 0 || p.CoordinatorEpoch >= 0)
+}
+
 // finalMarkers returns the markers that abort the open transactions and, with reset, clear the
 // producer state. Once they are appended, it returns none.
 func finalMarkers(producers []storage.ProducerInfo, reset bool, now time.Time) (markers []record.Batch) {

@@ -157,10 +157,11 @@ func (a *Agent) serveBounds(_ context.Context, topics []namedTopic) (list []plan
 			r := plan.Report{Topic: t.Name, TopicID: t.ID, Epoch: p.Epoch, PartitionStatus: bounds,
 				Oldest: p.Records().StartOffset(), HasRemote: p.Records().StartOffset() < bounds.Start}
 			_, r.OpenTransaction = p.Log().FirstOpenTransaction()
+			producers, unread := p.Log().Producers() // without them, ListsOpen is false
 			if r.OpenTransaction {
-				producers, _ := p.Log().Producers() // without them, ListsOpen is false
 				r.Open = openTransactions(p, producers)
 			}
+			r.NoTransactions = unread == nil && !slices.ContainsFunc(producers, isTransactional)
 			r.ListsOpen = !r.OpenTransaction || len(r.Open) > 0
 			list = append(list, r)
 		}

@@ -29,6 +29,9 @@ const (
 	orGiveUp = "`mirror failover --latest` stops going back, and ends exactly-once processing"
 )
 
+// errNeedsNoCut makes a failover keep all records, for the reason of Manager.needsNoCut.
+var errNeedsNoCut = errors.New("the topics have no transactions")
+
 // unusableCut is the error of a failover that has no point to go back to.
 type unusableCut struct{ reason string }
 
@@ -63,6 +66,9 @@ func (m *Manager) choosePoint(ctx context.Context, link state.LinkNode, request 
 	}
 	if point == nil {
 		return nil, unusableCut{reason: "the link has not copied a whole cut yet"}
+	}
+	if !requiresCut(link, request) && m.needsNoCut(ctx, link, point, all) {
+		return nil, errNeedsNoCut
 	}
 
 	current := m.state()

@@ -106,6 +106,63 @@ func TestThePromotionOfADefaultLinkKeepsWhatIsAfterItsPoint(t *testing.T) {
 	})
 }
 
+//race:off has one actor
+func TestADefaultLinkWithoutTransactionsKeepsTheRecordsAfterItsPoint(t *testing.T) {
+	for _, stall := range []time.Duration{time.Minute, 10 * time.Minute} {
+		rehearseScript(t, plainLinks, "wait", func(x *regions) {
+			x.replaceLink()
+			x.must(x.primary, setCutInterval+"3600000")
+			x.send(x.primary, []kgo.Record{{Topic: "own"}, {Topic: "own"}, {Topic: "own"}})
+			x.must(x.primary, "consumer-groups --reset-offsets --group reader --topic own --to-offset 2 --execute")
+			wait(x.ctx, stall)
+			x.step("outage")
+
+			x.succeeds(x.standby, "mirror failover --name own --dry-run --max-age 20m", "set aside (3 records at present)")
+			x.succeeds(x.standby, "mirror failover --name own --dry-run", "writable, with the records that have arrived")
+			x.succeeds(x.standby, "mirror failover --name own", "kept all records that had arrived, because the topics have no transactions")
+			x.succeeds(x.standby, "get-offsets --topic own", "own:0:3")
+			x.succeeds(x.standby, "consumer-groups --reset-offsets --group reader --topic own --to-current --export", "own,0,2")
+		})
+	}
+}
+
+// The topic input has no transaction itself. Its offsets must match the output in own, whichever topic fails over first.
+//
+//race:off has one actor
+func TestTheInputOfTransactionsGoesBackWithTheirOutput(t *testing.T) {
+	for _, order := range [][]string{{"input", "own"}, {"own", "input"}} {
+		rehearseScript(t, plainLinks, "wait", func(x *regions) {
+			x.replaceLink()
+			x.must(x.primary, "topics --create --partitions 1 --topic input")
+			x.must(x.standby, "mirror update --name own --topics own,input")
+			wait(x.ctx, 20*time.Second)
+			x.must(x.primary, setCutInterval+"3600000")
+			wait(x.ctx, 5*time.Second)
+			x.send(x.primary, []kgo.Record{{Topic: "input"}})
+			x.countTransactions(0)
+			wait(x.ctx, time.Minute)
+			x.step("outage")
+
+			for _, topic := range order {
+				x.succeeds(x.standby, "mirror failover --name own --topics "+topic, "went back to the cut of")
+				x.succeeds(x.standby, "get-offsets --topic "+topic, topic+":0:0")
+			}
+		})
+	}
+}
+
+//race:off has one actor
+func TestADefaultLinkKeepsNoRecordsForTransactionsThatItsLogsHaveForgotten(t *testing.T) {
+	rehearseScript(t, plainLinks, "wait", func(x *regions) {
+		x.must(x.standby, "configs --alter --entity-type brokers --entity-default --add-config producer.id.expiration.ms=60000")
+		x.replaceLink()
+		x.stallPointAndWrite()
+		wait(x.ctx, 15*time.Minute)
+
+		x.fails(x.standby, "mirror failover --name own", "changed nothing", "--latest")
+	})
+}
+
 // stallPointAndWrite leaves the link with a record and its commit marker after a point that is ten minutes old.
 // The point is the cut that `mirror create` has waited for.
 func (x *regions) stallPointAndWrite() {
