@@ -24,6 +24,7 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 
 	const page = "../operate/copies/standby.md"
 	r.followPart(page, "", "## A drill")
+	standby.Succeeds("mirror status --output json", `"standby":true`) // or it would not report the users that only it has
 	allowed := warnings(standby.User)
 
 	r.repeat(procedure{
