@@ -70,9 +70,9 @@ func (t *term) connect(e core.Connect) {
 	s := &sender{t: t, broker: e.Broker, epoch: e.Epoch, target: t.c.opts.Targets(e.Broker, endpoints), wake: wakeup.NewSignal()}
 	s.ctx, s.cancel = context.WithCancel(t.ctx)
 	t.senders[e.Broker] = s
-	t.work.Go(func() { ; s.run() })
+	t.work.Go(s.run)
 	if t.c.opts.Identify != nil && e.Broker != t.c.opts.BrokerID {
-		t.work.Go(func() { ; s.identify(endpoints) })
+		t.work.Go(func() { s.identify(endpoints) })
 	}
 }
 
