@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/sys/audit"
 )
 
@@ -44,7 +45,15 @@ func (s *Service) Audited(a audit.Event) {
 func isRoutine(a audit.Event) bool {
 	rejected := a.Outcome == audit.Denied || a.Outcome == audit.Failed
 	changedNothing := len(a.Values) > 0 && !slices.ContainsFunc(a.Values, mayHaveChanged)
-	return a.Routine || a.FromBroker || rejected || changedNothing
+	return a.Routine || a.FromBroker || rejected || changedNothing || isPurgeByStreams(a)
+}
+
+// isPurgeByStreams reports whether Kafka Streams has deleted records that it has processed. It does so twice a minute
+// in each repartition topic, which within days would displace all changes. Streams ends the id of its admin client
+// in "-admin", so a person who empties such a topic still makes a change.
+func isPurgeByStreams(a audit.Event) bool {
+	kind, _ := topicname.OfStreams(a.Resource)
+	return a.Action == "DeleteRecords" && kind == topicname.Repartition && strings.HasSuffix(a.ClientID, "-admin")
 }
 
 func mayHaveChanged(v audit.Value) bool {
