@@ -235,6 +235,20 @@ func TestASummaryCountsALossOnceThatTwoCoordinatorsHaveSeen(t *testing.T) {
 	}
 }
 
+func TestASummaryHasTheLossOfAShareGroupWithSeveralTopics(t *testing.T) {
+	h := assemble(responses(1000, withCount(lasting(1, eventreq.Deleted, group("workers"), 30, 40), 5)), Query{Since: night})
+	if got, want := Summarize(h.Events), "unread records lost"; got != want {
+		t.Errorf("summary = %q, want %q", got, want)
+	}
+}
+
+func TestASummaryDoesNotCallTheRebalancesOfADeploymentALoop(t *testing.T) {
+	h := assemble(responses(1000, withCount(lasting(1, eventreq.Rebalances, group("web"), 30, 90), 6)), Query{Since: night})
+	if got, want := Summarize(h.Events), "1 rebalance burst"; got != want {
+		t.Errorf("summary = %q, want %q", got, want)
+	}
+}
+
 func TestTheLatestEventsKeepALossAndNoCauseInThePresentTense(t *testing.T) {
 	past := lasting(1, "some-code", group("g"), 9000, 9060)
 	past.Text = "g is stuck"

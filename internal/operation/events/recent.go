@@ -78,8 +78,11 @@ func (h *History) IsComplete() bool {
 
 // The nouns of a summary, with the worst first. Lost records precede them.
 var summaryNouns = []string{
-	"node failure", "full disk", "past problem", "rebalance loop", "failed login", "restart", "change",
+	"node failure", "full disk", "past problem", rebalancesNoun, "failed login", "restart", "change",
 }
+
+// rebalancesNoun does not say "loop", since the deployment of three instances also takes six rebalances.
+const rebalancesNoun = "rebalance burst"
 
 // Summarize counts the events by what they are, as in "1 node failure, 3 changes". It returns "" if nothing has happened.
 func Summarize(events []Event) string {
@@ -88,11 +91,13 @@ func Summarize(events []Event) string {
 
 	// A coordinator and a leader may each have seen a part of one loss, so only its topic is certain.
 	lostIn := map[string]bool{}
+	isLostElsewhere := false // the loss of a share group with several topics names none
 	for _, e := range events {
 		switch noun := summaryNoun(&e); {
 		case e.Kind == eventreq.Skipped:
 			lostIn[e.Resource.Name] = true
 		case e.Kind == eventreq.Deleted:
+			isLostElsewhere = isLostElsewhere || len(e.Topics) == 0
 			for _, topic := range e.Topics {
 				lostIn[topic] = true
 			}
@@ -111,7 +116,9 @@ func Summarize(events []Event) string {
 	}
 
 	var parts []string
-	if len(lostIn) > 0 {
+	if isLostElsewhere {
+		parts = append(parts, "unread records lost")
+	} else if len(lostIn) > 0 {
 		parts = append(parts, "unread records lost in "+counted(int64(len(lostIn)), "topic"))
 	}
 	for _, noun := range summaryNouns {
@@ -137,7 +144,7 @@ func summaryNoun(e *Event) string {
 	case diskFull:
 		return "full disk"
 	case eventreq.Rebalances:
-		return "rebalance loop"
+		return rebalancesNoun
 	case eventreq.FailedLogins:
 		return "failed login"
 	case eventreq.Started, Restarted:
