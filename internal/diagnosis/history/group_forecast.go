@@ -377,9 +377,15 @@ func (f *groupForecast) countSkipped(g *watchedGroup, p *position, b *backlog) (
 		if slices.Contains(claimed, s.ID) || isOfMember && p.previous <= s.Offset {
 			p.claims = append(p.claims, s.ID)
 		}
-		if s.IsAwarded {
-			records += p.lose(s.Offset, s.Start)
+		if !s.IsAwarded {
+			continue
 		}
+
+		// The leader lists a single offset only if it was no marker.
+		if s.Start-s.Offset == 1 {
+			p.firstRecord = s.Offset
+		}
+		records += p.lose(s.Offset, s.Start)
 	}
 	return records
 }

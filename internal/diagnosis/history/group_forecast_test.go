@@ -267,6 +267,18 @@ func TestALossThatOnlyTheLeaderSawBelongsToItsSoleClaimant(t *testing.T) {
 	}
 }
 
+func TestASingleRecordThatTheLeaderHasSeenSkippedIsLost(t *testing.T) {
+	w, g := newGroupWorld(t, 7*day)
+	g.join("app")
+	w.write(100)
+	w.run(time.Minute)
+
+	w.start = 100
+	g.fetchDeleted(99)
+	w.run(time.Hour, w.writeOne, g.catchUp)
+	w.want(`group-lost-records: group "billing" has lost 1 unread record of`)
+}
+
 func TestAStuckGroupLosesWhatRetentionDeletes(t *testing.T) {
 	w, g := newGroupWorld(t, time.Hour)
 	g.join("app")
