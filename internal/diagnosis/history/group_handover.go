@@ -8,9 +8,9 @@ import (
 	"barnabas/internal/coordinator/group"
 )
 
-// Any broker may be a group's next coordinator, and the present one may stop without notice. So in each check, every
-// broker copies from the others what the warnings on groups rest on. A new coordinator goes on from its copy, and
-// a warning neither ends nor begins again because the group has moved.
+// A group's coordinator may stop without notice. So in each check, every broker copies from some others (choosePeers)
+// what the warnings on groups rest on. A new coordinator goes on from its copy, and a warning neither ends nor
+// begins again because the group has moved.
 
 const (
 	// noteTime is for how long a note is kept that no coordinator renews. It is not scaled, since a test's restart is no faster.

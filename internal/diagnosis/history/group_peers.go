@@ -2,11 +2,14 @@ package history
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/service"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,18 +57,51 @@ func (s *Service) lossProblems() []problem.Problem {
 	})
 }
 
-// askPeers adopts the handovers of the other brokers. One that does not respond, or lacks the command, has none.
+// choosePeers returns the brokers to ask in one check. Only a replica of its partition of __consumer_offsets can be a
+// group's next coordinator, so those that share a partition ask each other. Their number does not grow with the cluster.
+//
+// One further broker is chosen at random. Every broker passes on its copies, so within a few checks these also reach
+// a broker to which a partition is moved later, and leave one from which it was moved.
+func choosePeers(self int32, live []*metadata.Broker, offsets *metadata.Topic) (peers []int32) {
+	shares := map[int32]bool{}
+	if offsets != nil {
+		for _, p := range offsets.Partitions {
+			if slices.Contains(p.Replicas, self) {
+				for _, id := range p.Replicas {
+					shares[id] = true
+				}
+			}
+		}
+	}
+
+	var others []int32
+	for _, b := range live {
+		switch {
+		case b.ID == self:
+		case shares[b.ID]:
+			peers = append(peers, b.ID)
+		default:
+			others = append(others, b.ID)
+		}
+	}
+	if len(others) > 0 {
+		peers = append(peers, others[rand.IntN(len(others))])
+	}
+	return peers
+}
+
+// askPeers adopts the handovers of other brokers. One that does not respond, or lacks the command, has none.
 func (w *groupWatch) askPeers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
 
-	brokers := w.o.Metadata.Cluster().Brokers
-	handovers := make([]handover, len(brokers))
-	service.InParallel(len(brokers), func(i int) {
+	peers := choosePeers(w.o.ID, w.o.Metadata.Cluster().Brokers, w.o.Metadata.Topic(topicname.Offsets))
+	handovers := make([]handover, len(peers))
+	service.InParallel(len(peers), func(i int) {
 		send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
-			return w.o.Send(ctx, brokers[i].ID, r)
+			return w.o.Send(ctx, peers[i], r)
 		}
-		if brokers[i].ID != w.o.ID && command.Call(ctx, send, handoverCommand, struct{}{}, &handovers[i]) != nil {
+		if command.Call(ctx, send, handoverCommand, struct{}{}, &handovers[i]) != nil {
 			handovers[i] = handover{}
 		}
 	})
