@@ -37,6 +37,7 @@ func TestEnsembleSurvivesAnEmptyControllerAndTheLossOfItsLeaderUnderLoad(t *test
 	// The broker attached to the ensemble's leader loses its session too.
 	leader := e.Leader(t)
 	e.Servers[leader].Kill()
+	e.Leader(t) // an election of Apache ZooKeeper can take its whole initLimit of a minute
 	registered := func() bool { return c.Znode(znode.BrokerPath(int32(leader+1))) != nil }
 	real.Until(t, time.Minute, "the session expires", func() bool { return !registered() })
 	l.More(records)
