@@ -229,6 +229,17 @@ func deaf(t *testing.T) string {
 	return l.Addr().String()
 }
 
+// awaitedContext ends 30 ms after somebody waits for it. A deadline could pass before the wait begins.
+type awaitedContext struct {
+	context.Context
+	cancel context.CancelFunc
+}
+
+func (c awaitedContext) Done() <-chan struct{} {
+	time.AfterFunc(30*time.Millisecond, c.cancel)
+	return c.Context.Done()
+}
+
 func TestAFullQueueWaitsWaitsATimeOrDropsAndCounts(t *testing.T) {
 	for _, c := range []struct {
 		name                  string
@@ -247,20 +258,21 @@ func TestAFullQueueWaitsWaitsATimeOrDropsAndCounts(t *testing.T) {
 				t.Fatal(err)
 			}
 			var back atomic.Int64
-			send := func(limit time.Duration) error {
-				return p.SendAsync(within(t, limit), &client.Record{Topic: "t", Value: "v"}, func(client.Result) { back.Add(1) })
+			send := func(ctx context.Context) error {
+				return p.SendAsync(ctx, &client.Record{Topic: "t", Value: "v"}, func(client.Result) { back.Add(1) })
 			}
 			for range 5 {
-				if err := send(time.Minute); err != nil {
+				if err := send(within(t, time.Minute)); err != nil {
 					t.Fatal(err)
 				}
 			}
 			for range 3 {
-				limit := time.Minute
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				if c.wait < 0 {
-					limit = 30 * time.Millisecond
+					ctx = awaitedContext{ctx, cancel}
 				}
-				err := send(limit)
+				err := send(ctx)
+				cancel()
 				if c.dropped > 0 && !errors.Is(err, client.ErrQueueFull) || err == nil {
 					t.Errorf("a full queue returns %v", err)
 				}
