@@ -251,6 +251,9 @@ func (m *Member) surveyedLoss(tp wire.TopicPartition, topicID wire.UUID) storage
 			loss = storage.Loss{Reason: startupInterrupted, Reboot: true, Unacknowledged: true}
 		}
 		loss.KeptTransactions = transactionsKept
+
+		// Listings are trusted only if every run and startup since has fsynced all records.
+		loss.Fsynced = loss.Fsynced || loss.Unacknowledged && m.trustsListings()
 	} else if loss.Unacknowledged && !m.trustsListings() {
 		loss = storage.MissingLog
 	}

@@ -182,7 +182,7 @@ func (m *Member) Close() {
 		m.markSessionAbandoned()
 		return
 	}
-	m.removeSessionFile()
+	m.forgetSession()
 }
 
 // Hooks connect Run to the other users of the session.

@@ -175,7 +175,7 @@ func hadAllAcknowledged(f replicaFacts, inherited bool) bool {
 func provesFsync(before, after znode.PartitionState, id int32, log logFacts) bool {
 	// newLoss has cleared Loss.Fsynced if the metadata or the directory was restored.
 	fsyncedEach := log.loss.Fsynced && !log.inherited
-	complete := slices.Contains(after.Lossless, id) && slices.Contains(after.FormerISR, id)
+	complete := slices.Contains(after.Lossless, id)
 
 	// Another reboot does not undo what an earlier startup has found.
 	doubtedEarlier := slices.Contains(before.Unverified, id) && !slices.Contains(before.Fsynced, id)

@@ -84,7 +84,7 @@ func TestWhatAFenceSaysAboutAReplica(t *testing.T) {
 		"under a live leader":           {state: followerFacts().state, loss: torn, want: outcome{kept: true}},
 		"out of sync":                   {state: outside, loss: torn},
 		"out of sync, inherited":        {state: outside, loss: torn, inherited: true, want: outcome{kept: true, lossless: true}},
-		"eligible":                      {state: outside, eligible: one, loss: torn, want: outcome{kept: true, lossless: true}},
+		"eligible":                      {state: outside, eligible: one, loss: torn, want: outcome{kept: true, lossless: true, fsynced: true}},
 		"a former member":               {state: former, loss: torn, want: outcome{kept: true, former: true, lossless: true, fsynced: true}},
 		"marked earlier":                {state: marked, loss: torn, want: outcome{last: true, former: true}},
 		"marked earlier, as lossless":   {state: lossless, loss: torn, want: outcome{last: true, kept: true, former: true, lossless: true}},

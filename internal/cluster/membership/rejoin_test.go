@@ -1,8 +1,10 @@
 package membership
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"slices"
@@ -46,10 +48,15 @@ func (b *loneBroker) must(err error) {
 // startLoneBroker returns a broker whose empty log is durable. It is the last member of the ISR,
 // after an outage that began with all three in sync.
 func startLoneBroker(t *testing.T, topicConfigs map[string]string) *loneBroker {
+	return startLoneBrokerWith(t, nil, topicConfigs)
+}
+
+func startLoneBrokerWith(t *testing.T, overrides, topicConfigs map[string]string) *loneBroker {
 	b := &loneBroker{t: t, disk: vfs.NewMem(), bootID: "boot"}
+	properties := map[string]string{"broker.id": "1", "log.dirs": "/d", "zookeeper.connect": "unused:1", "log.flush.transactions": "true"}
+	maps.Copy(properties, overrides)
 	var err error
-	b.config, err = config.NewBroker(map[string]string{"broker.id": "1", "log.dirs": "/d", "zookeeper.connect": "unused:1",
-		"log.flush.transactions": "true"})
+	b.config, err = config.NewBroker(properties)
 	b.must(err)
 	b.topic, err = b.config.Topic(topicConfigs)
 	b.must(err)
@@ -260,6 +267,90 @@ func TestAPowerLossDuringADeletionIsNoLoss(t *testing.T) {
 			b.start()
 			if entry, reported := b.member.Losses().Reported(partition); reported == requested {
 				t.Errorf("replicas %v, deletion requested: %t; the loss is %+v", replicas, requested, entry)
+			}
+		}
+	}
+}
+
+var fsyncAll = map[string]string{"log.flush.visible.topics": ".*"}
+
+// crash stops the broker and keeps its page cache.
+func (b *loneBroker) crash() {
+	after := b.disk.CrashClone(vfs.KillProcess, nil)
+	b.stop()
+	b.disk = after
+}
+
+// Without the proof, the election of a longer log from outside the ISR would report a loss.
+func TestALogThatFsyncsAllKeepsItsProofThroughFurtherFailures(t *testing.T) {
+	for name, c := range map[string]struct {
+		fail   func(*loneBroker)
+		proven bool
+	}{
+		"a power loss during the startup": {proven: true, fail: func(b *loneBroker) {
+			b.cutPower()
+			b.openLogs()
+			b.cutPower()
+		}},
+		"a crash during the startup": {proven: true, fail: func(b *loneBroker) {
+			b.crash()
+			b.openLogs()
+			b.crash()
+		}},
+		"a crash in a write": {proven: true, fail: func(b *loneBroker) {
+			b.crash()
+			b.tearLastWrite()
+		}},
+		"a power loss during the startup after a restore": {fail: func(b *loneBroker) {
+			b.cutPower()
+			b.must(b.disk.Remove("/d/" + layout.BootFile))
+			b.openLogs()
+			b.cutPower()
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := startLoneBrokerWith(t, fsyncAll, nil)
+			c.fail(b)
+			b.start()
+			if s := b.state(); !slices.Contains(s.Unverified, 1) || slices.Contains(s.Fsynced, 1) != c.proven {
+				t.Errorf("state = %+v, want broker 1 unverified, and fsynced: %t", s, c.proven)
+			}
+		})
+	}
+}
+
+func TestOnlyALogThatWasCreatedCanBeLost(t *testing.T) {
+	unborn := wire.TopicPartition{Topic: "t", Partition: 1}
+	for name, stop := range map[string]func(*loneBroker){
+		"a clean stop": (*loneBroker).stop, "a crash": (*loneBroker).crash, "a power loss": (*loneBroker).cutPower,
+	} {
+		for _, sameDirs := range []bool{true, false} {
+			b := startLoneBrokerWith(t, fsyncAll, nil)
+			b.stop()
+			b.start() // which lists the first partition
+
+			sole := znode.Assignment{Replicas: []int32{1}}
+			topic := znode.Topic{Partitions: map[int32]znode.Assignment{0: sole, 1: sole}}
+			_, err := b.member.zk.Set(t.Context(), znode.TopicPath("t"), topic.Encode(), zookeeper.AnyVersion)
+			b.must(err)
+			state := znode.PartitionState{Leader: 1, ISR: []int32{1}}
+			_, _, err = b.member.zk.CreateRecursive(t.Context(), znode.StatePath("t", 1), state.Encode(), zookeeper.Persistent)
+			b.must(err)
+
+			stop(b)
+			b.must(b.disk.RemoveAll("/d/t-0"))
+			if !sameDirs {
+				session, err := vfs.ReadFile(b.disk, "/d/"+sessionFile, 4096)
+				b.must(err)
+				b.must(vfs.WriteFile(b.disk, "/d/"+sessionFile, bytes.Replace(session, []byte("listed.in=/d"), []byte("listed.in=/d,/e"), 1), 0o600))
+			}
+			b.start()
+
+			_, removedLost := b.member.Losses().Reported(partition)
+			_, unbornLost := b.member.Losses().Reported(unborn)
+			if !removedLost || unbornLost == sameDirs {
+				t.Errorf("after %s, with the same log.dirs: %t: the removed log is reported: %t, the one that was never created: %t",
+					name, sameDirs, removedLost, unbornLost)
 			}
 		}
 	}

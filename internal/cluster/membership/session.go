@@ -29,6 +29,8 @@ import (
 //	fsync.all=true          every topic is fsynced; releases before 0.13.0 omit it
 //	listed.in=/a,/b         the log directories, if their checkpoints list each log that has had a record
 //	abandoned=true          only if the broker exited while ZooKeeper was unreachable
+//
+// Once the session is closed, the file has at most the line listed.in.
 const sessionFile = ".barnabas_session"
 
 type savedSession struct {
@@ -49,6 +51,8 @@ func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
 func (m *Member) sessionPath() string { return filepath.Join(m.sessionDir(), sessionFile) }
 
 func (m *Member) logDirsName() string { return strings.Join(m.o.Config.LogDirs(), ",") }
+
+func (m *Member) listedInLine() string { return "listed.in=" + m.logDirsName() + "\n" }
 
 // readSession returns the session of the previous run. An unreadable file
 // counts as none, which at worst costs a wait for the session to expire.
@@ -93,7 +97,7 @@ func (m *Member) saveSession() {
 		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin(), m.volume(),
 		m.o.Config.Bool("log.flush.transactions"), m.logs.SyncsAll())
 	if m.listsLogs {
-		text += "listed.in=" + m.logDirsName() + "\n"
+		text += m.listedInLine()
 	}
 	repeated := m.saveAgain != nil
 	m.saveAgain = nil
@@ -129,9 +133,13 @@ func (m *Member) markSessionAbandoned() {
 	}
 }
 
-// removeSessionFile removes the file if this run wrote it.
-func (m *Member) removeSessionFile() {
+// forgetSession removes the closed session from the file, if this run wrote it. The line listed.in stays,
+// since a partition may have been assigned while the broker stopped. It needs no fsync, as losing it is safe.
+func (m *Member) forgetSession() {
 	if !m.saved.Load() {
+		return
+	}
+	if m.listsLogs && vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(m.listedInLine()), 0o600, false) == nil {
 		return
 	}
 	if err := m.o.FS.Remove(m.sessionPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {

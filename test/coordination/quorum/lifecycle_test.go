@@ -257,10 +257,10 @@ func TestFullShutdownAndRestartOnAnotherBoot(t *testing.T) {
 				t.Errorf("node %d exited with %d", n.ID, code)
 			}
 			session := filepath.Join(n.Dir, ".barnabas_session")
-			if text, err := os.ReadFile(session); err == nil {
+			if text, err := os.ReadFile(session); strings.Contains(string(text), "origin=") {
 				must(t, os.WriteFile(session, []byte(strings.Replace(string(text), "origin=", "origin=another-boot", 1)), 0o600))
 			} else if n.ID == 3 && !together {
-				t.Errorf("the last node cannot have closed its session: %v", err)
+				t.Errorf("the last node cannot have closed its session, but its file has %q (%v)", text, err)
 			}
 		}
 		real.StartNodes(t, nodes...)

@@ -81,8 +81,8 @@ func TestACrashAfterAStartOnAFullDiskInventsNoLoss(t *testing.T) {
 
 	node.Disk.Free()
 	node.UntilRunning(time.Minute, "saves its session", func() bool {
-		_, err := os.Stat(filepath.Join(node.Dir, ".barnabas_session"))
-		return err == nil
+		text, _ := os.ReadFile(filepath.Join(node.Dir, ".barnabas_session"))
+		return strings.Contains(string(text), "password=")
 	})
 	node.Kill()
 	c.Start(node)
