@@ -5,10 +5,12 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/service/clients"
 	"barnabas/internal/sys/audit"
 )
 
@@ -26,7 +28,7 @@ func (s *Service) Audited(a audit.Event) {
 	host, _, _ := net.SplitHostPort(a.Address) // the broker itself has none
 	e := newEntry(eventreq.Event{
 		Time: s.now(), Kind: eventreq.Change, Resource: problem.Resource{Kind: problem.Kind(a.ResourceType), Name: a.Resource},
-		User: a.Principal, Client: a.ClientID, Address: host, Text: a.Action, Routine: isRoutine(a),
+		User: a.Principal, Client: a.ClientID, Address: host, Text: a.Action, Routine: isRoutine(a) || s.isPurge(a, host),
 	})
 	e.FromBroker = a.FromBroker
 	e.Values, e.Topics = boundedValues(a)
@@ -45,15 +47,18 @@ func (s *Service) Audited(a audit.Event) {
 func isRoutine(a audit.Event) bool {
 	rejected := a.Outcome == audit.Denied || a.Outcome == audit.Failed
 	changedNothing := len(a.Values) > 0 && !slices.ContainsFunc(a.Values, mayHaveChanged)
-	return a.Routine || a.FromBroker || rejected || changedNothing || isPurgeByStreams(a)
+	return a.Routine || a.FromBroker || rejected || changedNothing
 }
 
-// isPurgeByStreams reports whether Kafka Streams has deleted records that it has processed. It does so twice a minute
-// in each repartition topic, which within days would displace all changes. Streams ends the id of its admin client
-// in "-admin", so a person who empties such a topic still makes a change.
-func isPurgeByStreams(a audit.Event) bool {
+// isPurge reports whether an application has deleted records from a repartition topic that it is using. Kafka Streams
+// does so twice a minute in each, which within days would displace all changes. A client chooses its id, so no id
+// makes a purge. That of an admin command rules one out, since a person may share the application's user and host.
+func (s *Service) isPurge(a audit.Event, host string) bool {
 	kind, _ := topicname.OfStreams(a.Resource)
-	return a.Action == "DeleteRecords" && kind == topicname.Repartition && strings.HasSuffix(a.ClientID, "-admin")
+	if a.Action != "DeleteRecords" || kind != topicname.Repartition || clients.AdminClientID.MatchString(a.ClientID) {
+		return false
+	}
+	return s.o.Users.IsUsedBy(a.Resource, a.Principal, host, time.Now())
 }
 
 func mayHaveChanged(v audit.Value) bool {

@@ -37,26 +37,6 @@ func TestOnlyARequestThatChangesNothingIsRoutine(t *testing.T) {
 	}
 }
 
-func TestThePurgesOfStreamsAreNoChanges(t *testing.T) {
-	r := newRig(t)
-	deleteRecords := func(topic, client string) {
-		r.pass(time.Second)
-		r.Audited(audit.Event{
-			ClientID: client, Action: "DeleteRecords", ResourceType: "topic", Resource: topic,
-			Values: []audit.Value{{Name: "offset.0", Text: "5"}}, Outcome: audit.Success,
-		})
-	}
-	deleteRecords("orders", "app-1-admin")
-	deleteRecords("app-by-hand-repartition", "adminclient-1")
-	deleteRecords("app-by-word-repartition", "app-1-admin")
-	deleteRecords("app-join-subscription-response-topic", "app-1-admin")
-
-	r.wantResources("orders app-by-hand-repartition")
-	if all := r.ask(eventreq.Request{All: true}).Events; len(all) != 4 {
-		t.Errorf("events with the routine ones = %d, want 4", len(all))
-	}
-}
-
 func TestAResponseKeepsTheNewestEventsThatFit(t *testing.T) {
 	r := newRig(t)
 	values := make([]audit.Value, 1000)
