@@ -221,6 +221,17 @@ func TestASummaryCountsTheWorstFirst(t *testing.T) {
 	}
 }
 
+func TestTheCleanRestartOfARemovedNodeIsNoFailure(t *testing.T) {
+	// The others have only missed node 4. They have suspected node 5.
+	h := assemble(responses(1000,
+		lasting(1, brokerDown, problem.Node(4), 15, 35), ofCluster(2, underReplicated, 12, 50),
+		lasting(1, brokerDown, problem.Node(5), 500, 540), suspect(2, 5, 501, 530),
+	), Query{Since: night})
+	if got, want := Summarize(h.Events), "1 node failure, 1 node absence"; got != want {
+		t.Errorf("summary = %q, want %q", got, want)
+	}
+}
+
 func TestASummaryCountsALossOnceThatTwoCoordinatorsHaveSeen(t *testing.T) {
 	h := assemble(responses(1000,
 		withCount(lasting(1, eventreq.Deleted, group("g"), 30, 40), 5, "c"),

@@ -78,7 +78,7 @@ func (h *History) IsComplete() bool {
 
 // The nouns of a summary, with the worst first. Lost records precede them.
 var summaryNouns = []string{
-	"node failure", "full disk", "past problem", rebalancesNoun, "failed login", "restart", "change",
+	"node failure", "full disk", "past problem", rebalancesNoun, "failed login", "node absence", "restart", "change",
 }
 
 // rebalancesNoun does not say "loop", since the deployment of three instances also takes six rebalances.
@@ -139,7 +139,14 @@ func summaryNoun(e *Event) string {
 			return ""
 		}
 		return "change"
-	case Crashed, Unreachable, DiskFault, dirOffline:
+	case Unreachable:
+		// Only the node itself records its clean stop, and it may be away or removed. The others
+		// suspect no node that has announced its stop, so only their evidence shows a failure.
+		if e.Detail == "" {
+			return "node absence"
+		}
+		return "node failure"
+	case Crashed, DiskFault, dirOffline:
 		return "node failure"
 	case diskFull:
 		return "full disk"
