@@ -2,8 +2,10 @@ package events
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/sys/prose"
 )
 
@@ -47,7 +49,7 @@ var actions = map[string]sentence{
 	"DeleteShareGroupState":     phrase("delete the delivery state of %s"),
 	"InitializeShareGroupState": phrase("reset the delivery state of %s"),
 	"LeaderAndIsr":              phrase("send a broker new leaders and replicas, as the controller does"),
-	"StopReplica":               phrase("stop or delete a broker's replicas of %s, as the controller does"),
+	"StopReplica":               stopReplicas,
 	"UpdateMetadata":            phrase("send a broker new metadata, as the controller does"),
 	"WriteShareGroupState":      phrase("change the delivery state of %s"),
 
@@ -148,6 +150,14 @@ func phraseOrAll(format, all string) sentence {
 
 func removeMembers(e *Event, group string) string {
 	return fmt.Sprintf("remove %s from %s", prose.Count(len(e.valuesBelow("member.")), "member"), group)
+}
+
+func stopReplicas(e *Event, topic string) string {
+	verb := "stop"
+	if slices.ContainsFunc(e.valuesBelow("replica."), func(v eventreq.Value) bool { return v.New == "delete" }) {
+		verb = "delete"
+	}
+	return fmt.Sprintf("%s a broker's replicas of %s, as the controller does", verb, topic)
 }
 
 func endTransaction(e *Event, topic string) string {

@@ -151,3 +151,8 @@ func TestNoSentenceHasAControlCharacter(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppingAReplicaDiffersFromDeletingIt(t *testing.T) {
+	expectTexts(t, linesOf(change(0, "StopReplica", "topic a", "replica.0=stop"), change(9, "StopReplica", "topic b", "replica.0=stop", "replica.1=delete")),
+		"bob stopped a broker's replicas of topic a, as the controller does", "bob deleted a broker's replicas of topic b, as the controller does")
+}
