@@ -141,6 +141,12 @@ func runUsers(c *cli.Call) error {
 	defer u.kafka.Close()
 	u.caller = users.Caller{User: clientconn.UserOf(u.props), Mechanism: clientconn.Mechanism(u.props)}
 
+	// These cannot be run again once the user exists, or is gone. To stop at a lost response would
+	// discard a password that is in effect, or leave a deleted user's connections open.
+	if action == "create" || action == "delete" {
+		clientconn.AllowRepeats(u.kafka)
+	}
+
 	switch action {
 	case "create":
 		return u.create()
