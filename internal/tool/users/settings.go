@@ -254,12 +254,15 @@ func (s *clientSettings) files() (files []settingsFile) {
 	if s.Java == nil {
 		return nil
 	}
+
+	consumer := s.roleFile("consumer", s.LibrdkafkaConsumer, librdkafkaConsumer)
+	consumer.purpose += "; not for a share consumer" // which rejects its auto.offset.reset
 	files = append(files,
 		settingsFile{"java.properties", "for Java clients, Kafka's scripts and --command-config", s.javaText(s.Java)},
 		s.javaConsumerFile(),
 		settingsFile{"librdkafka.properties", "for kcat -F, and Confluent's clients for Python, Go, .NET and JavaScript; fails over slowly", plainPairs(s.Librdkafka)},
 		s.roleFile("producer", s.LibrdkafkaProducer, librdkafkaProducer),
-		s.roleFile("consumer", s.LibrdkafkaConsumer, librdkafkaConsumer),
+		consumer,
 	)
 	if s.Registry != nil {
 		files = append(files, settingsFile{"registry.properties", "for the schema registry client in Python", plainPairs(s.Registry)})
