@@ -100,6 +100,7 @@ type Member struct {
 
 	// Startup owns these.
 	previousID      int64 // the session that sessionFile named, or 0
+	closedAt        int64 // the zxid at which the previous run closed its session, or 0
 	survey          storage.Survey
 	listsLogs       bool                     // see storage.Manager.ListLogs; constant after Join
 	interrupted     map[string]startupMarker // what earlier startups have left, by absolute log directory

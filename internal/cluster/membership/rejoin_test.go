@@ -355,3 +355,25 @@ func TestOnlyALogThatWasCreatedCanBeLost(t *testing.T) {
 		}
 	}
 }
+
+// Kafka raises no generation. If it has created the log, only the order in ZooKeeper shows that a copy is older.
+func TestALogThatWasAssignedAfterACleanStopCanBeLost(t *testing.T) {
+	b := startLoneBrokerWith(t, fsyncAll, nil)
+	b.stop()
+	b.start()
+	b.stop()
+
+	later := wire.TopicPartition{Topic: "later"}
+	b.openLogs()
+	topic := znode.Topic{Partitions: map[int32]znode.Assignment{0: {Replicas: []int32{1}}}}
+	_, _, err := b.member.zk.CreateRecursive(t.Context(), znode.TopicPath(later.Topic), topic.Encode(), zookeeper.Persistent)
+	b.must(err)
+	state := znode.PartitionState{Leader: 1, ISR: []int32{1}}
+	_, _, err = b.member.zk.CreateRecursive(t.Context(), znode.StatePath(later.Topic, 0), state.Encode(), zookeeper.Persistent)
+	b.must(err)
+	b.must(b.member.Join(t.Context(), b.logs))
+
+	if _, reported := b.member.Losses().Reported(later); !reported {
+		t.Error("the missing log is not reported, want a possible loss")
+	}
+}

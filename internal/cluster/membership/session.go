@@ -30,7 +30,9 @@ import (
 //	listed.in=/a,/b         the log directories, if their checkpoints list each log that has had a record
 //	abandoned=true          only if the broker exited while ZooKeeper was unreachable
 //
-// Once the session is closed, the file has at most the line listed.in.
+// Once the session is closed, the file is removed, or has only listed.in and:
+//
+//	closed.at=0x100000042   the zxid of the close
 const sessionFile = ".barnabas_session"
 
 type savedSession struct {
@@ -45,6 +47,7 @@ type savedSession struct {
 	syncsTransactions bool
 	syncsAll          bool
 	listedIn          string
+	closedAt          int64
 }
 
 func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
@@ -80,6 +83,8 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 			s.syncsAll = value == "true"
 		case "listed.in":
 			s.listedIn = value
+		case "closed.at":
+			s.closedAt, err = strconv.ParseInt(value, 0, 64)
 		case "abandoned":
 			s.abandoned = value == "true"
 		}
@@ -139,7 +144,8 @@ func (m *Member) forgetSession() {
 	if !m.saved.Load() {
 		return
 	}
-	if m.listsLogs && vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(m.listedInLine()), 0o600, false) == nil {
+	remainder := fmt.Appendf(nil, "closed.at=%#x\n%s", m.zk.LastZxid(), m.listedInLine())
+	if m.listsLogs && vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), remainder, 0o600, false) == nil {
 		return
 	}
 	if err := m.o.FS.Remove(m.sessionPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
