@@ -93,6 +93,12 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	})
 
 	if partition, ok := b.Coordinators.GroupPartition(in.Group); ok {
+		// Without a replica of that partition, the verification asks for a retry, which a client sends to the same broker.
+		if leads, _ := b.Groups.Leads(partition); !leads {
+			from.Fail(wire.NotCoordinator)
+			return
+		}
+
 		v := []transactions.Verdict{{Topic: topicname.Offsets, Partition: partition}}
 		b.Verifier.Verify(in.TransactionalID, *c.Producer, v, q.Version >= 5)
 		if code := codeForCommitter(v[0].Code, q.Version >= 4); code != wire.None {
