@@ -323,6 +323,11 @@ func TestOnlyALogThatWasCreatedCanBeLost(t *testing.T) {
 	unborn := wire.TopicPartition{Topic: "t", Partition: 1}
 	for name, stop := range map[string]func(*loneBroker){
 		"a clean stop": (*loneBroker).stop, "a crash": (*loneBroker).crash, "a power loss": (*loneBroker).cutPower,
+		"a clean stop and a power loss": func(b *loneBroker) {
+			b.stop()
+			b.must(b.disk.SyncDir("/d")) // which makes the names durable, but not the contents
+			b.disk, b.bootID = b.disk.CrashClone(vfs.LoseUnsynced, nil), "next"
+		},
 	} {
 		for _, sameDirs := range []bool{true, false} {
 			b := startLoneBrokerWith(t, fsyncAll, nil)

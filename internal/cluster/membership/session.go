@@ -139,13 +139,13 @@ func (m *Member) markSessionAbandoned() {
 }
 
 // forgetSession removes the closed session from the file, if this run wrote it. The line listed.in stays,
-// since a partition may have been assigned while the broker stopped. It needs no fsync, as losing it is safe.
+// since a partition may have been assigned while the broker stopped. After a power loss, the old file has it too.
 func (m *Member) forgetSession() {
 	if !m.saved.Load() {
 		return
 	}
 	remainder := fmt.Appendf(nil, "closed.at=%#x\n%s", m.zk.LastZxid(), m.listedInLine())
-	if m.listsLogs && vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), remainder, 0o600, false) == nil {
+	if m.listsLogs && vfs.ReplaceFile(m.o.FS, m.sessionPath(), remainder, 0o600, true) == nil {
 		return
 	}
 	if err := m.o.FS.Remove(m.sessionPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
