@@ -10,7 +10,6 @@ import (
 	"barnabas/internal/protocol/eventreq"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/topicname"
-	"barnabas/internal/service/clients"
 	"barnabas/internal/sys/audit"
 )
 
@@ -50,12 +49,13 @@ func isRoutine(a audit.Event) bool {
 	return a.Routine || a.FromBroker || rejected || changedNothing
 }
 
-// isPurge reports whether an application has deleted records from a repartition topic that it is using. Kafka Streams
-// does so twice a minute in each, which within days would displace all changes. A client chooses its id, so no id
-// makes a purge. That of an admin command rules one out, since a person may share the application's user and host.
+// isPurge reports whether Kafka Streams has deleted records from a repartition topic that it is using. It does so
+// twice a minute in each, which within days would displace all changes. Streams ends the id of its admin client in
+// "-admin". That alone would not do, since any client may choose such an id. Neither would the use of the topic
+// alone, since a person, a script or the web UI may share the application's user and host.
 func (s *Service) isPurge(a audit.Event, host string) bool {
 	kind, _ := topicname.OfStreams(a.Resource)
-	if a.Action != "DeleteRecords" || kind != topicname.Repartition || clients.AdminClientID.MatchString(a.ClientID) {
+	if a.Action != "DeleteRecords" || kind != topicname.Repartition || !strings.HasSuffix(a.ClientID, "-admin") {
 		return false
 	}
 	return s.o.Users.IsUsedBy(a.Resource, a.Principal, host, time.Now())

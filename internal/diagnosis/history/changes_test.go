@@ -30,12 +30,13 @@ func TestOnlyAnApplicationsPurgeOfItsRepartitionTopicIsNoChange(t *testing.T) {
 	}{
 		"by a reader":                      {role: clients.Reads, isRoutine: true},
 		"by a writer":                      {role: clients.Writes, isRoutine: true},
-		"with a client id of its own":      {client: "cleaner", isRoutine: true},
 		"of a foreign-key join":            {topic: "app-join-subscription-response-topic", isRoutine: true},
 		"of another topic":                 {topic: "orders"},
 		"by another user":                  {user: "User:bob"},
 		"from another address":             {address: "192.0.2.2:5000"},
 		"by a command on the same machine": {client: "adminclient-1"},
+		"by a web UI on the same machine":  {client: "barnabas-ui"},
+		"by a script on the same machine":  {client: "rdkafka"},
 		"after the application has ended":  {idle: 10 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
