@@ -3,6 +3,7 @@ package events
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -58,8 +59,24 @@ func repeats(last, e *Event) bool {
 
 	// Kafka Streams deletes the records that it has processed twice a minute, and a consumer commits as often.
 	isProgress := e.Action == "DeleteRecords" || e.Action == "OffsetCommit" && e.Routine && last.Routine
-	isSameRequest := e.Action == last.Action && e.User == last.User && e.Outcome == last.Outcome
-	return e.Text == last.Text || isProgress && isSameRequest
+	isSameRequest := e.Action == last.Action && e.User == last.User && e.Outcome == last.Outcome && e.Routine == last.Routine
+
+	// The line names only the last author, and without logins everyone is the same user. So only an application's
+	// instances may differ in their clients and addresses.
+	isSameAuthor := e.Routine || person(e.User, e.Client, e.Address) == person(last.User, last.Client, last.Address)
+	return e.Text == last.Text || isProgress && isSameRequest && isSameAuthor
+}
+
+// latestDeletions returns the last value of each partition in a run of deletions. A client sends each leader a request
+// of its own, so the last event alone lacks the partitions of the other leaders.
+func latestDeletions(run []Event) []eventreq.Value {
+	latest := map[string]eventreq.Value{}
+	for _, e := range run {
+		for _, v := range e.Values {
+			latest[v.Name] = v
+		}
+	}
+	return slices.SortedFunc(maps.Values(latest), func(a, b eventreq.Value) int { return compareNumbers(a.Name, b.Name) })
 }
 
 func lineOfRepeats(run []Event, zone *time.Location) Event {
@@ -89,6 +106,10 @@ func lineOfRepeats(run []Event, zone *time.Location) Event {
 	case isCountedApart(line.Kind): // its count already says how often
 		line.Text = line.describe(subject)
 	case line.Kind == eventreq.Change:
+		if last.Action == "DeleteRecords" {
+			last.Values = latestDeletions(run)
+			last.Text = last.describe(subject)
+		}
 		line.Text = fmt.Sprintf("%s (%d times, the last at %s)", last.Text, len(run), lastAt)
 	default:
 		line.Text = fmt.Sprintf("%s (the total of %d times, the last at %s)", total.describe(subject), len(run), lastAt)
@@ -168,7 +189,9 @@ func lineOfSiblings(family []Event) Event {
 	return line
 }
 
-// compareNodes orders ids that are text by their numbers.
-func compareNodes(a, b Event) int {
-	return cmp.Or(cmp.Compare(len(a.Resource.Name), len(b.Resource.Name)), cmp.Compare(a.Resource.Name, b.Resource.Name))
+func compareNodes(a, b Event) int { return compareNumbers(a.Resource.Name, b.Resource.Name) }
+
+// compareNumbers orders texts that differ only in a number by that number.
+func compareNumbers(a, b string) int {
+	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }

@@ -170,12 +170,33 @@ func TestEachCauseIsOneLine(t *testing.T) {
 		"a purge as by Streams": {[]eventreq.Event{
 			change(0, "DeleteRecords", "topic a", "offset.0=10"), change(30, "DeleteRecords", "topic a", "offset.0=20"),
 		}, []string{"bob deleted records of topic a (partition 0 before offset 20) (2 times, the last at 01:00:30)"}},
+		"a deletion that went to three leaders": {[]eventreq.Event{
+			change(0, "DeleteRecords", "topic a", "offset.10=-1"), change(1, "DeleteRecords", "topic a", "offset.2=-1"),
+			change(2, "DeleteRecords", "topic a", "offset.0=7"),
+		}, []string{"bob deleted records of topic a (partition 0 before offset 7, all of partition 2, all of partition 10) (3 times, the last at 01:00:02)"}},
 		"changes back and forth": {[]eventreq.Event{
 			change(0, "AlterConfigs", "topic a", "x=1>2"), change(9, "AlterConfigs", "topic a", "x=2>1"), change(19, "AlterConfigs", "topic a", "x=1>2"),
 		}, []string{"bob set x of a from 1 to 2", "bob set x of a from 2 to 1", "bob set x of a from 1 to 2"}},
 	} {
 		t.Run(name, func(t *testing.T) { expectTexts(t, linesOf(c.recorded...), c.want...) })
 	}
+}
+
+func TestADeletionIsNoRepeatOfSomeoneElses(t *testing.T) {
+	deletion := func(when int, address, client string, isRoutine bool) eventreq.Event {
+		e := change(when, "DeleteRecords", "topic a", "offset.0=5")
+		e.User, e.Address, e.Client, e.Routine = "User:ANONYMOUS", address, client, isRoutine
+		return e
+	}
+	h := assemble(responses(1000,
+		deletion(0, "192.0.2.1", "app-1-admin", true), deletion(10, "192.0.2.2", "app-2-admin", true),
+		deletion(20, "192.0.2.2", "adminclient-1", false), deletion(30, "192.0.2.3", "adminclient-2", false),
+	), Query{Since: night, All: true})
+
+	const deed = " deleted records of topic a (partition 0 before offset 5)"
+	expectTexts(t, Condense(h.Events, time.Local),
+		"someone at 192.0.2.2 (client app-2-admin)"+deed+" (2 times, the last at 01:00:10)",
+		"someone at 192.0.2.2"+deed, "someone at 192.0.2.3"+deed)
 }
 
 func TestEachOfTwoEqualLossesIsCountedOnce(t *testing.T) {
