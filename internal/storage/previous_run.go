@@ -51,8 +51,8 @@ type Loss struct {
 	Reboot bool
 	// Unacknowledged means that no acknowledged record can be missing, although there is a sign.
 	Unacknowledged bool
-	// Fsynced means that the log fsynced each record before it acknowledged it, and that its only signs
-	// are a last write or a startup that was cut short.
+	// Fsynced means that the log fsynced each record before it acknowledged it, and that its only sign
+	// is a last write that was cut short, or that it was not created yet.
 	Fsynced bool
 	// KeptTransactions means that no acknowledged transactional batch or marker can be missing: they
 	// were fsynced, and a reboot explains all signs.

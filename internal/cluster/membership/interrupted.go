@@ -252,8 +252,9 @@ func (m *Member) surveyedLoss(tp wire.TopicPartition, topicID wire.UUID) storage
 		}
 		loss.KeptTransactions = transactionsKept
 
-		// Listings are trusted only if every run and startup since has fsynced all records.
-		loss.Fsynced = loss.Fsynced || loss.Unacknowledged && m.trustsListings()
+		// Listings are trusted only if the last run has fsynced all records. An interrupted startup gives
+		// no such proof, since it may have truncated corrupt records before it could update its marker.
+		loss.Fsynced = loss.Fsynced || !found && loss.Unacknowledged && m.trustsListings()
 	} else if loss.Unacknowledged && !m.trustsListings() {
 		loss = storage.MissingLog
 	}

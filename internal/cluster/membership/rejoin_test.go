@@ -3,6 +3,7 @@ package membership
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"net"
@@ -282,40 +283,13 @@ func (b *loneBroker) crash() {
 }
 
 // Without the proof, the election of a longer log from outside the ISR would report a loss.
-func TestALogThatFsyncsAllKeepsItsProofThroughFurtherFailures(t *testing.T) {
-	for name, c := range map[string]struct {
-		fail   func(*loneBroker)
-		proven bool
-	}{
-		"a power loss during the startup": {proven: true, fail: func(b *loneBroker) {
-			b.cutPower()
-			b.openLogs()
-			b.cutPower()
-		}},
-		"a crash during the startup": {proven: true, fail: func(b *loneBroker) {
-			b.crash()
-			b.openLogs()
-			b.crash()
-		}},
-		"a crash in a write": {proven: true, fail: func(b *loneBroker) {
-			b.crash()
-			b.tearLastWrite()
-		}},
-		"a power loss during the startup after a restore": {fail: func(b *loneBroker) {
-			b.cutPower()
-			b.must(b.disk.Remove("/d/" + layout.BootFile))
-			b.openLogs()
-			b.cutPower()
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			b := startLoneBrokerWith(t, fsyncAll, nil)
-			c.fail(b)
-			b.start()
-			if s := b.state(); !slices.Contains(s.Unverified, 1) || slices.Contains(s.Fsynced, 1) != c.proven {
-				t.Errorf("state = %+v, want broker 1 unverified, and fsynced: %t", s, c.proven)
-			}
-		})
+func TestALogThatFsyncsAllKeepsItsProofThroughACrashInAWrite(t *testing.T) {
+	b := startLoneBrokerWith(t, fsyncAll, nil)
+	b.crash()
+	b.tearLastWrite()
+	b.start()
+	if s := b.state(); !slices.Contains(s.Unverified, 1) || !slices.Contains(s.Fsynced, 1) {
+		t.Errorf("state = %+v, want broker 1 unverified and fsynced", s)
 	}
 }
 
@@ -380,5 +354,46 @@ func TestALogThatWasAssignedAfterACleanStopCanBeLost(t *testing.T) {
 
 	if _, reported := b.member.Losses().Reported(later); !reported {
 		t.Error("the missing log is not reported, want a possible loss")
+	}
+}
+
+// corruptLastRecord acknowledges a record that no checkpoint covers yet, fails, and then damages the record.
+func (b *loneBroker) corruptLastRecord(fail func(*loneBroker)) {
+	b.t.Helper()
+	builder := record.NewBuilder(record.BatchOptions{})
+	builder.Append(0, nil, bytes.Repeat([]byte("x"), 200))
+	batch, err := builder.Build()
+	b.must(err)
+	log, _ := b.logs.Log(partition)
+	_, err = log.AppendFollower(batch)
+	b.must(err)
+	fail(b)
+
+	f, err := b.disk.OpenFile("/d/t-0/00000000000000000000.log", os.O_WRONLY, 0o644)
+	b.must(err)
+	_, err = f.WriteAt([]byte("y"), int64(len(batch)/2))
+	b.must(errors.Join(err, f.Sync(), f.Close()))
+}
+
+// With the proof, a majority of such replicas would be elected at once, although an absent one still has the record.
+func TestAnInterruptedStartupThatCutACorruptRecordLeavesNoProofOfFsync(t *testing.T) {
+	failures := map[string]func(*loneBroker){"a crash": (*loneBroker).crash, "a power loss": (*loneBroker).cutPower}
+	for first, fail := range failures {
+		for second, interrupt := range failures {
+			t.Run(first+" and "+second, func(t *testing.T) {
+				b := startLoneBrokerWith(t, fsyncAll, nil)
+				b.corruptLastRecord(fail)
+				b.openLogs() // which truncates the log
+				interrupt(b)
+				b.start()
+
+				if log, _ := b.logs.Log(partition); log.EndOffset() != 0 {
+					t.Fatalf("end offset = %d, want 0", log.EndOffset())
+				}
+				if s := b.state(); !slices.Contains(s.Unverified, 1) || slices.Contains(s.Fsynced, 1) {
+					t.Errorf("state = %+v, want broker 1 unverified, and not fsynced", s)
+				}
+			})
+		}
 	}
 }
