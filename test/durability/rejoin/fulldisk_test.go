@@ -69,8 +69,12 @@ func TestATopicWithFullFollowersIsEmptiedAfterARestart(t *testing.T) {
 	c.AwaitLiveBrokers(3)
 	c.Run("topics create --topic clicks --replica-assignment 1:2:3")
 	fillFollowers(c)
-	c.Node(3).Stop()
-	c.Node(2).Stop()
+	for _, follower := range []*fixture.Node{c.Node(3), c.Node(2)} {
+		follower.Stop()
+
+		// The stop frees a little space, with which the follower could catch up.
+		fixture.Check(t, os.WriteFile(filepath.Join(follower.Dir, "ballast"), make([]byte, 4<<20), 0o644))
+	}
 
 	// A follower may have had room for the last record, which is then committed. This one cannot be.
 	c.Send(c.Via(c.Node(1)).Client(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()), "clicks", 0, "last=")

@@ -82,7 +82,8 @@ func (w *world) create(topic string, config ...string) {
 	for i := 0; i < len(config); i += 2 {
 		m[config[i]] = &config[i+1]
 	}
-	r, err := kadm.NewClient(w.client()).CreateTopic(context.Background(), 1, 1, m, topic)
+	patient := w.client(kgo.RequestTimeoutOverhead(time.Minute)) // a repeated request would find that the topic exists
+	r, err := kadm.NewClient(patient).CreateTopic(context.Background(), 1, 1, m, topic)
 	if err != nil || r.Err != nil {
 		w.t.Fatalf("creating the topic: request error = %v, topic error = %v; want neither", err, r.Err)
 	}
