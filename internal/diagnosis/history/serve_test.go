@@ -160,6 +160,7 @@ func TestRecordsThatAConsumerAsksForAgainCountOnce(t *testing.T) {
 	fetch("sink", 1, 5, 10)
 	fetch("stopped at a marker", 0, 149, 150)
 	fetch("barnabas-ui", 0, 10, 150)
+	fetch("barnabas-mirror-standby", 0, 10, 150)
 
 	if events := r.ask(eventreq.Request{}).Events; len(events) != 1 || events[0].Count != 145 {
 		t.Errorf("events = %+v, want one with the count 145", events)

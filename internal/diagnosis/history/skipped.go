@@ -60,6 +60,11 @@ func (s *Service) countSkip(k lateFetch) {
 		return
 	}
 
+	// A link reports its own gaps. It also reads below the start to compare the logs, and need not copy what Streams has purged.
+	if strings.HasPrefix(k.client, "barnabas-mirror-") {
+		return
+	}
+
 	// Most clients stop at the marker that follows a transaction's last record.
 	if missed := k.start - k.offset; missed <= 0 || missed == 1 && !k.isRecord {
 		return
