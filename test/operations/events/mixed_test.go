@@ -27,7 +27,8 @@ func TestEventsNameEachBrokerWithoutAHistory(t *testing.T) {
 func TestStatusAndWhyMentionNoEventsOnKafka(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"2.6.3", "3.9.1"} {
-		c := fixture.SharedKafka(t, version)
+		c := fixture.NewOn(t, fixture.Apache, 0)
+		c.AddKafka(1, version)
 		c.CreateTopic("clicks", 1)
 		c.Fails("events", "Apache Kafka")
 		fixture.Lacks(t, c.Output("status")+c.Output("why clicks"), "events")
