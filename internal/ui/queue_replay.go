@@ -49,7 +49,7 @@ func (r *request) replayClient() (*kgo.Client, error) {
 }
 
 func (r *request) planReplay(ctx context.Context, k *kgo.Client, group string, within *queues.Extent) (*queues.Replay, error) {
-	replay, err := queues.PlanReplay(ctx, k, group, within, replayStepTime)
+	replay, err := queues.PlanReplay(ctx, k, group, within, replayStepTime+r.networkTime())
 	if errors.Is(err, queues.ErrExtentChanged) {
 		return nil, changedSincePreview("Dead letters were replayed or removed")
 	}
