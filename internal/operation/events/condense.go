@@ -25,15 +25,40 @@ func Condense(events []Event, zone *time.Location) []Event {
 	return joinSiblings(joinRepeats(events, zone))
 }
 
+// runKey names the run that an event may continue. The order of deletions of records does not matter, so each
+// author of those has a run of its own, until another change of the topic.
+type runKey struct {
+	mergeKey
+	deleter      string
+	otherChanges int // before the deletion
+}
+
+// deleterOf returns who may share a line of deletions, which names only its last author. Without logins
+// everyone is the same user, so only an application's instances may differ in their clients and addresses.
+func deleterOf(e *Event) string {
+	if e.Routine {
+		return "application " + e.User
+	}
+	return "person " + person(e.User, e.Client, e.Address)
+}
+
 // joinRepeats joins the events that happen to one resource again and again.
 func joinRepeats(events []Event, zone *time.Location) []Event {
 	var runs [][]Event
-	latest := map[mergeKey]int{}
+	latest := map[runKey]int{}
+	otherChanges := map[mergeKey]int{}
 	for _, e := range events {
-		key := mergeKeyOf(&e)
+		key := runKey{mergeKey: mergeKeyOf(&e)}
 		if e.Kind == eventreq.Change {
 			key.topics = "" // any other change ends a run, or the list would hide which came last
 		}
+		if e.Action == "DeleteRecords" {
+			delete(latest, key)
+			key.deleter, key.otherChanges = deleterOf(&e), otherChanges[key.mergeKey]
+		} else {
+			otherChanges[key.mergeKey]++
+		}
+
 		if i, seen := latest[key]; seen && repeats(&runs[i][len(runs[i])-1], &e) {
 			runs[i] = append(runs[i], e)
 			continue
@@ -59,12 +84,8 @@ func repeats(last, e *Event) bool {
 
 	// Kafka Streams deletes the records that it has processed twice a minute, and a consumer commits as often.
 	isProgress := e.Action == "DeleteRecords" || e.Action == "OffsetCommit" && e.Routine && last.Routine
-	isSameRequest := e.Action == last.Action && e.User == last.User && e.Outcome == last.Outcome && e.Routine == last.Routine
-
-	// The line names only the last author, and without logins everyone is the same user. So only an application's
-	// instances may differ in their clients and addresses.
-	isSameAuthor := e.Routine || person(e.User, e.Client, e.Address) == person(last.User, last.Client, last.Address)
-	return e.Text == last.Text || isProgress && isSameRequest && isSameAuthor
+	isSameRequest := e.Action == last.Action && e.User == last.User && e.Outcome == last.Outcome
+	return e.Text == last.Text || isProgress && isSameRequest
 }
 
 // latestDeletions returns the last value of each partition in a run of deletions. A client sends each leader a request

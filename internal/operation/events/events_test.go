@@ -199,6 +199,23 @@ func TestADeletionIsNoRepeatOfSomeoneElses(t *testing.T) {
 		"someone at 192.0.2.2"+deed, "someone at 192.0.2.3"+deed)
 }
 
+func TestClientsThatTakeTurnsToDeleteGetALineEach(t *testing.T) {
+	deletion := func(when int, client string) eventreq.Event {
+		e := change(when, "DeleteRecords", "topic a", "offset.0=5")
+		e.Client = client
+		return e
+	}
+	h := assemble(responses(1000,
+		deletion(0, "one"), deletion(10, "two"), deletion(20, "one"), deletion(30, "two"),
+		change(40, "AlterConfigs", "topic a", "x=1>2"), deletion(50, "one"), change(60, "AlterConfigs", "topic a", "x=1>2"),
+	), Query{Since: night})
+
+	const deed = " deleted records of topic a (partition 0 before offset 5)"
+	expectTexts(t, Condense(h.Events, time.Local),
+		"bob (client one)"+deed+" (2 times, the last at 01:00:20)", "bob (client two)"+deed+" (2 times, the last at 01:00:30)",
+		"bob set x of a from 1 to 2", "bob (client one)"+deed, "bob set x of a from 1 to 2")
+}
+
 func TestEachOfTwoEqualLossesIsCountedOnce(t *testing.T) {
 	var recorded []eventreq.Event
 	for _, name := range []string{"billing", "dashboard"} {
