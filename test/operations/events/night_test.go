@@ -58,6 +58,7 @@ func TestEventsExplainABadNight(t *testing.T) {
 	n.flood()
 
 	n.Await("status", "The cluster is healthy")
+	n.AwaitGone("events", "have been rejected") // the history notes the end at its next check
 	output := n.Succeeds("events --since " + began.Format("2006-01-02T15:04:05"))
 	t.Logf("barnabas events:\n%s\nstatus:\n%s\nposts:\n%s", output, n.Run("status"), posts)
 
