@@ -161,10 +161,13 @@ func growTopic(e *Event, topic string) string {
 	return fmt.Sprintf("grow %s to %s partitions", topic, e.value("partitions"))
 }
 
+// allRecords is the offset with which DeleteRecords names the high watermark.
+const allRecords = "-1"
+
 func deleteRecords(e *Event, topic string) string {
 	var parts []string
 	for _, v := range e.valuesBelow("offset.") {
-		if v.New == "-1" {
+		if v.New == allRecords {
 			parts = append(parts, "all of partition "+v.Name)
 		} else {
 			parts = append(parts, fmt.Sprintf("partition %s before offset %s", v.Name, v.New))

@@ -88,16 +88,29 @@ func repeats(last, e *Event) bool {
 	return e.Text == last.Text || isProgress && isSameRequest
 }
 
-// latestDeletions returns the last value of each partition in a run of deletions. A client sends each leader a request
-// of its own, so the last event alone lacks the partitions of the other leaders.
-func latestDeletions(run []Event) []eventreq.Value {
-	latest := map[string]eventreq.Value{}
+// furthestDeletions returns the highest offset of each partition in a run of deletions. A client sends each leader a
+// request of its own, so the last event alone lacks the partitions of the other leaders. A deletion of all records
+// covers the earlier ones, and stands beside a later one, since its offset is not known.
+func furthestDeletions(run []Event) []eventreq.Value {
+	type key struct {
+		name  string
+		isAll bool
+	}
+	highest := map[key]eventreq.Value{}
 	for _, e := range run {
 		for _, v := range e.Values {
-			latest[v.Name] = v
+			k := key{v.Name, v.New == allRecords}
+			if k.isAll {
+				delete(highest, key{name: v.Name})
+			}
+			if compareNumbers(v.New, highest[k].New) > 0 {
+				highest[k] = v
+			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(latest), func(a, b eventreq.Value) int { return compareNumbers(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(highest), func(a, b eventreq.Value) int {
+		return cmp.Or(compareNumbers(a.Name, b.Name), cmp.Compare(a.New, b.New))
+	})
 }
 
 func lineOfRepeats(run []Event, zone *time.Location) Event {
@@ -128,7 +141,7 @@ func lineOfRepeats(run []Event, zone *time.Location) Event {
 		line.Text = line.describe(subject)
 	case line.Kind == eventreq.Change:
 		if last.Action == "DeleteRecords" {
-			last.Values = latestDeletions(run)
+			last.Values = furthestDeletions(run)
 			last.Text = last.describe(subject)
 		}
 		line.Text = fmt.Sprintf("%s (%d times, the last at %s)", last.Text, len(run), lastAt)

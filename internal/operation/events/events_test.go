@@ -170,6 +170,14 @@ func TestEachCauseIsOneLine(t *testing.T) {
 		"a purge as by Streams": {[]eventreq.Event{
 			change(0, "DeleteRecords", "topic a", "offset.0=10"), change(30, "DeleteRecords", "topic a", "offset.0=20"),
 		}, []string{"bob deleted records of topic a (partition 0 before offset 20) (2 times, the last at 01:00:30)"}},
+		"a last deletion that had no effect": {[]eventreq.Event{
+			change(0, "DeleteRecords", "topic a", "offset.0=10"), change(1, "DeleteRecords", "topic a", "offset.0=90"),
+			change(2, "DeleteRecords", "topic a", "offset.0=5"),
+		}, []string{"bob deleted records of topic a (partition 0 before offset 90) (3 times, the last at 01:00:02)"}},
+		"deletions before and after one of all records": {[]eventreq.Event{
+			change(0, "DeleteRecords", "topic a", "offset.0=10"), change(1, "DeleteRecords", "topic a", "offset.0=-1"),
+			change(2, "DeleteRecords", "topic a", "offset.0=5"),
+		}, []string{"bob deleted records of topic a (all of partition 0, partition 0 before offset 5) (3 times, the last at 01:00:02)"}},
 		"a deletion that went to three leaders": {[]eventreq.Event{
 			change(0, "DeleteRecords", "topic a", "offset.10=-1"), change(1, "DeleteRecords", "topic a", "offset.2=-1"),
 			change(2, "DeleteRecords", "topic a", "offset.0=7"),
