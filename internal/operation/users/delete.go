@@ -78,7 +78,7 @@ func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revok
 		// Any broker would do, but this one is known not to hang.
 		d.ACLs, err = acls.Delete(ctx, controller, []acl.Filter{aclsOf(d.Name, acl.Allow)})
 		if err != nil {
-			return revoked, operation.Wrapf(err, "%s is not deleted, because the removal of its ACLs has failed: %s", d.Name, operation.ErrorText(err))
+			return revoked, err
 		}
 	}
 
