@@ -33,6 +33,12 @@ func TestAFrozenFileSystemTakesABoundedNumberOfThreads(t *testing.T) {
 	}
 	b := real.Barnabas(t, 1, "log.dirs="+data)
 	topic := raw.NewTopic(t, b.Addr, 200)
+
+	// The first records of all logs would wait for one write of the checkpoint, and so need no slots.
+	for partition := range int32(200) {
+		produceAtOnce(t, b.Addr, 1, produceRequest(t, topic, partition, record.None, 1, 10))
+	}
+
 	real.Run(t, time.Minute, exec.Command("fsfreeze", "--freeze", filepath.Dir(data)))
 	thaw := sync.OnceFunc(func() { real.Run(t, time.Minute, exec.Command("fsfreeze", "--unfreeze", filepath.Dir(data))) })
 	defer thaw()
