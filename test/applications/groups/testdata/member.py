@@ -17,6 +17,9 @@ if library == "kafka-python":
 
     c = KafkaConsumer(topic, bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest",
                       session_timeout_ms=6000, heartbeat_interval_ms=500, auto_commit_interval_ms=200)
+    # Without the topic's metadata, the client joins twice. If a poll times out during the second join,
+    # version 3.0.13 neither takes its assignment nor sends heartbeats again.
+    c.partitions_for_topic(topic)
     while running:
         for records in c.poll(timeout_ms=200).values():
             for r in records:
