@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -55,6 +56,9 @@ func explain(err error) *problem {
 	}
 
 	text := operation.ErrorText(err)
+	if text == context.DeadlineExceeded.Error() { // a change waits for as long as its request lasts
+		text = "Timed out waiting for a response."
+	}
 	code, fromBroker := errors.AsType[*kerr.Error](err)
 	_, isWorded := errors.AsType[*operation.WordedError](err)
 	switch {

@@ -130,7 +130,7 @@ func replayLetters(r *request, in replayRequest) (replayView, error) {
 
 func whyStopped(ctx context.Context, err error) string {
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		return "A replay in the web UI stops after 30 seconds, or when its session ends."
+		return "A replay in the web UI stops at its time limit, or when its session ends."
 	}
 	return operation.ErrorText(err) + " The last letters may arrive twice."
 }

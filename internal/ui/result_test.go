@@ -128,3 +128,11 @@ func TestAResetWithPartialRightsMovesNothingOrNamesWhatHasMoved(t *testing.T) {
 		t.Errorf("error of the commit = %#v, want a denial with %q", err, want)
 	}
 }
+
+func TestAChangeThatOutlastsItsRequestHasTimedOutWithAnUnknownResult(t *testing.T) {
+	err := &failedChange{error: context.DeadlineExceeded}
+	p := explain(err)
+	if !strings.HasPrefix(p.Message, "Timed out") || resultOf(p, err) != unknownResult {
+		t.Errorf("message = %q, result = %s, want a timeout with an unknown result", p.Message, resultOf(p, err))
+	}
+}
