@@ -134,7 +134,7 @@ func TestScalingLosesNothing(t *testing.T) {
 	producer.Finish()
 	n.run("helm uninstall kafka --wait")
 	n.prints("kubectl get pvc | grep -c Bound", "5")
-	n.fails(install+"--set replicas=1", "cluster of three voters")
+	n.fails(install+everyone+"--set replicas=1", "cluster of three voters")
 }
 
 func TestLostPodsAndVolumesLoseNothing(t *testing.T) {
