@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"time"
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
@@ -48,8 +49,8 @@ func (r *request) replayClient() (*kgo.Client, error) {
 	return r.identity.connector.Open(queues.ClientOptions()...)
 }
 
-func (r *request) planReplay(ctx context.Context, k *kgo.Client, group string, within *queues.Extent) (*queues.Replay, error) {
-	replay, err := queues.PlanReplay(ctx, k, group, within, replayStepTime+r.networkTime())
+func (r *request) planReplay(ctx context.Context, k *kgo.Client, group string, within *queues.Extent, stepTime time.Duration) (*queues.Replay, error) {
+	replay, err := queues.PlanReplay(ctx, k, group, within, stepTime)
 	if errors.Is(err, queues.ErrExtentChanged) {
 		return nil, changedSincePreview("Dead letters were replayed or removed")
 	}
@@ -68,7 +69,7 @@ func getReplayPlan(r *request) (any, error) {
 	}
 	defer k.Close()
 
-	replay, err := r.planReplay(r.ctx, k, r.query.Get("name"), nil)
+	replay, err := r.planReplay(r.ctx, k, r.query.Get("name"), nil, replayStepTime+r.networkTime())
 	if err != nil {
 		return nil, err
 	}
@@ -95,11 +96,12 @@ func replayLetters(r *request, in replayRequest) (replayView, error) {
 	defer k.Close()
 
 	// A closed tab and the timeout end the request. The end of a session only closes its shared client.
-	ctx, stop := context.WithCancel(r.ctx)
+	// A slow network earns no time here, or the last steps could outlast the server's write timeout.
+	ctx, stop := context.WithTimeout(r.ctx, requestTimeout)
 	defer stop()
 	defer context.AfterFunc(r.kafka.Context(), stop)()
 
-	replay, err := r.planReplay(ctx, k, in.Name, in.Extent)
+	replay, err := r.planReplay(ctx, k, in.Name, in.Extent, replayStepTime)
 	if err != nil {
 		return replayView{}, unsent(err)
 	}
@@ -130,7 +132,7 @@ func replayLetters(r *request, in replayRequest) (replayView, error) {
 
 func whyStopped(ctx context.Context, err error) string {
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		return "A replay in the web UI stops at its time limit, or when its session ends."
+		return "A replay in the web UI stops after 30 seconds, or when its session ends."
 	}
 	return operation.ErrorText(err) + " The last letters may arrive twice."
 }

@@ -87,7 +87,7 @@ func TestAReplayThatIsStoppedSendsNoLetterTwice(t *testing.T) {
 	for _, name := range []string{"a closed tab", "a timeout", "a sign-out"} {
 		done := replay(func(stops replayStops) { stops[name]() })
 		remaining -= done.Sent["jobs"]
-		if done.Sent["jobs"] == 0 || remaining == 0 || done.Remaining != remaining || !strings.Contains(done.Stopped, "stops at its time limit") {
+		if done.Sent["jobs"] == 0 || remaining == 0 || done.Remaining != remaining || !strings.Contains(done.Stopped, "stops after") {
 			t.Fatalf("the replay after %s = %+v, want it stopped with some letters sent and %d remaining", name, done, remaining)
 		}
 	}
