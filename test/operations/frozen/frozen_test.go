@@ -99,7 +99,9 @@ func TestLongCommandsOutlastAFreeze(t *testing.T) {
 	c.Run("topics create skewed --replica-assignment 1:2,1:2,1:2")
 	filler := c.Client()
 	for partition := range int32(3) {
-		c.Send(filler, "skewed", partition, "k="+strings.Repeat("v", 900_000))
+		for range 2 { // the throttle delays only the fetches after the first, which takes one such batch
+			c.Send(filler, "skewed", partition, "k="+strings.Repeat("v", 900_000))
+		}
 	}
 
 	followers := []*real.Process{
@@ -118,7 +120,7 @@ func TestLongCommandsOutlastAFreeze(t *testing.T) {
 		}
 	}
 	pass("before")
-	rebalance := real.Start(t, "rebalance", c.Command("rebalance execute --throttle 50000"))
+	rebalance := real.Start(t, "rebalance", c.Command("rebalance execute --throttle 100000"))
 	c.Await("status", "Moves in progress")
 
 	// This node leads the partition. A reader that names it shows that the freeze has lasted long enough.
